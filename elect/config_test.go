@@ -14,7 +14,9 @@ func TestConfig_Args(t *testing.T) {
 			Name: "a", Value: "-v 0s", Endpoints: []string{"h1:1", "h2:2"}, TLS: "my keys",
 			TTL: 500 * time.Millisecond, StopGrace: time.Millisecond, Args: []string{"--check", "true"},
 		},
-		"elect|--stdio|--peers=a=h1:1,b=h2:2|--data-dir=d":    {Peers: map[string]string{"b": "h2:2", "a": "h1:1"}, DataDir: "d"},
+		"elect|--stdio|--peers=a=h1:1,b=h2:2|--data-dir=d": {
+			Peers: map[string]string{"b": "h2:2", "a": "h1:1"}, DataDir: "d",
+		},
 		"elect|--stdio|--listen-peer=:1|--advertise-peer=h:2": {ListenPeer: ":1", AdvertisePeer: "h:2"},
 		"elect|--stdio|--ephemeral|--witness-timeout=1m0s":    {Witness: "kubernetes:app", WitnessTimeout: time.Minute},
 	} {

@@ -22,7 +22,8 @@ type inputPipe struct {
 // input returns standard input. A pipe is made non-blocking, so that no thread waits in it and has to
 // hand its goroutines over first.
 func input() io.Reader {
-	if info, err := os.Stdin.Stat(); err != nil || info.Mode()&os.ModeNamedPipe == 0 || syscall.SetNonblock(0, true) != nil {
+	info, err := os.Stdin.Stat()
+	if err != nil || info.Mode()&os.ModeNamedPipe == 0 || syscall.SetNonblock(0, true) != nil {
 		return os.Stdin
 	}
 	file := os.NewFile(0, "stdin")

@@ -83,7 +83,9 @@ func descendant(pid int, text string) int {
 // endPrograms ends the term of a master in each way, and expects that only the outsider runs beside the
 // successor. The master gets the endpoint as its last argument, and has further workers of the given names.
 // At the faults in kills, the outsider must have ended too.
-func endPrograms(t *testing.T, faults map[string]func(master), kills map[string]string, env, workers []string, command ...string) {
+func endPrograms(
+	t *testing.T, faults map[string]func(master), kills map[string]string, env, workers []string, command ...string,
+) {
 	var all overlapping
 	defer all.Wait()
 	for name, fault := range faults {

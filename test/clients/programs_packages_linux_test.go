@@ -32,11 +32,13 @@ func TestErlang_ProgramsEndWithTheTerm(t *testing.T) {
 	ebin := t.TempDir()
 	must(t, beam.Compile(ebin, erlangApp, absolute(t, "testdata/master.erl")))
 	env := []string{"ERL_CRASH_DUMP_SECONDS=0", "ERL_FLAGS=+sbwt none +sbwtdcpu none +sbwtdio none", "LC_ALL=C.UTF-8"}
-	endPrograms(t, masterFaults, nil, env, []string{"orphan", "closed"}, "erl", "-noshell", "-pa", ebin, "-run", "master", "main")
+	endPrograms(t, masterFaults, nil, env, []string{"orphan", "closed"},
+		"erl", "-noshell", "-pa", ebin, "-run", "master", "main")
 
 	rest, err := os.ReadFile("testdata/tasks.exs")
 	must(t, err)
 	script := filepath.Join(ebin, "tasks.exs")
 	must(t, os.WriteFile(script, append([]byte(testenv.CodeBlocks(t, erlangApp+"/../README.md", "elixir", 2)[1]), rest...), 0o600))
-	endPrograms(t, map[string]func(master){"tasks": masterFaults["resign"]}, nil, env, []string{"task"}, "elixir", "-pa", ebin, script)
+	endPrograms(t, map[string]func(master){"tasks": masterFaults["resign"]}, nil, env, []string{"task"},
+		"elixir", "-pa", ebin, script)
 }

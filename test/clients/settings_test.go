@@ -98,7 +98,8 @@ func TestSettings_OneIsNeeded(t *testing.T) {
 	for language, configured := range configuredPuppets(t) {
 		puppet := configured(map[string]any{})
 		cmd := exec.CommandContext(t.Context(), puppet.command[0], puppet.command[1:]...)
-		cmd.Env = slices.Concat(os.Environ(), puppet.env, []string{"VECHE_PROGRAM=" + program, "VECHE_STORE=", "VECHE_WITNESS="})
+		cmd.Env = slices.Concat(os.Environ(), puppet.env,
+			[]string{"VECHE_PROGRAM=" + program, "VECHE_STORE=", "VECHE_WITNESS="})
 		out, err := cmd.Output()
 		if !strings.HasPrefix(string(out), "fatal ") || !strings.Contains(string(out), "store,%20peers,%20witness") {
 			t.Errorf("%s: the puppet has printed %q, and ended with %v", language, out, err)

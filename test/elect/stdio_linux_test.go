@@ -65,7 +65,8 @@ func TestStdio_SparesWhatWasReleasedInAPause(t *testing.T) {
 		t.Run(fmt.Sprint("exits=", exits), func(t *testing.T) {
 			s := newShell(t, 1, testbed.Options{})
 			const script = `exec 3<&0; "$@" <&3 & echo $!; trap 'sleep 600 >&- 2>&- & echo daemon $!' USR1; wait; wait`
-			a := s.start("sh", "-c", script, "sh", s.veche, "elect", "--stdio", "--endpoints", s.endpoints, short, "--kill-overdue")
+			a := s.start("sh", "-c", script, "sh",
+				s.veche, "elect", "--stdio", "--endpoints", s.endpoints, short, "--kill-overdue")
 			steward := must(strconv.Atoi(a.Out.Await()))
 			a.Say(fmt.Sprint("hello 1 ", a.Process.Pid, "\ncampaign job"))
 			a.Out.Await("elected job 2")

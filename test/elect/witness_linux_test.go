@@ -35,7 +35,8 @@ func (s *shell) pods() (k *testbed.Kubernetes, a, b, c *testbed.Member) {
 // inPod starts veche elect job in a new pod. args end with the command.
 func (s *shell) inPod(k *testbed.Kubernetes, m *testbed.Member, args ...string) *child.Process {
 	k.AddPod(m, testbed.Pod{})
-	return s.on(m, slices.Concat([]string{"elect", "job", k.Witness(), "--ttl=10s", "--data-dir", s.dir}, m.Flags, args)...)
+	elect := []string{"elect", "job", k.Witness(), "--ttl=10s", "--data-dir", s.dir}
+	return s.on(m, slices.Concat(elect, m.Flags, args)...)
 }
 
 // get returns the status and the text of a page, or the error.

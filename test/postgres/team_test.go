@@ -69,7 +69,8 @@ func (g *team) add(name string) *testbed.Member {
 	return m
 }
 
-// start starts a candidate of the last release with the database as its witness, on loopback and with the shortest timeout.
+// startWithWitness starts a candidate of the last release with the database as its witness,
+// on loopback and with the shortest timeout.
 func (g *team) startWithWitness(m *testbed.Member, flags ...string) {
 	g.Helper()
 	var err error

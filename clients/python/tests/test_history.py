@@ -7,8 +7,9 @@ import contextlib
 import time
 import unittest
 
-import veche
 from test_locks import HANG
+
+import veche
 
 ENDS = [
     (None, "finished"),

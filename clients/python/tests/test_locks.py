@@ -17,8 +17,9 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any
 from unittest import mock
 
-import veche
 from test_steward import await_queue, start
+
+import veche
 
 HANG = 60
 # How many terms each thread and task of the stress test takes.

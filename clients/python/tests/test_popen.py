@@ -11,8 +11,9 @@ import tempfile
 import unittest
 from typing import Any
 
-import veche
 from test_steward import application, start
+
+import veche
 
 LIMITS, MARKED = ["cat", "/proc/self/limits"], r"file locks +\d{19}"
 

@@ -13,8 +13,9 @@ import time
 import unittest
 from collections.abc import Iterator
 
-import veche
 from test_locks import HANG
+
+import veche
 
 # Each worker prints its token. The last line counts the threads that the workers are forked beside.
 APP = """

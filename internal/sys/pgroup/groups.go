@@ -14,7 +14,8 @@ import (
 // TagVariable is in the environment of a program that a package starts for a term. Its value is unique.
 const TagVariable = "VECHE_PROGRAM_TAG"
 
-// KilledText is what the log says of programs that still ran at the end of their term, and KilledRemedy what it advises.
+// KilledText is what the log says of programs that still ran at the end of their term,
+// and KilledRemedy what it advises.
 const (
 	KilledText   = "programs of the job were killed, since they have outlasted its term"
 	KilledRemedy = "wait for them in the job, or start them without the term"

@@ -91,7 +91,8 @@ class Term:
         A cancellation does not stop the thread. So the exit of the block sets ended, and waits for it.
         That does not extend a lost term. Raises Deposed if the block is left before the thread begins.
         """
-        return await asyncio.to_thread(self._held.threads.run, functools.partial(function, *args, **kwargs))
+        work = functools.partial(function, *args, **kwargs)
+        return await asyncio.to_thread(lambda: self._held.threads.run(work))
 
     def put(self, key: str, value: str) -> None:
         """Write a key before any later term begins, or raise Deposed and never write it.
