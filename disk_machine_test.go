@@ -579,7 +579,7 @@ func TestDisk_ErrorStopsTheMember(t *testing.T) {
 				w.open("a")
 				if start == 0 {
 					if _, err := w.Nodes["a"].Propose(t.Context(), []byte("x")); !errors.Is(err, ErrUnknown) {
-						t.Errorf("%s: Propose returns %v", failing, err)
+						t.Fatalf("%s: Propose returns %v", failing, err)
 					}
 				}
 				<-w.Nodes["a"].Done()
