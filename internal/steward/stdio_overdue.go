@@ -13,6 +13,7 @@ import (
 
 const (
 	killedApplication = "the application was killed, since its job has outlasted its term"
+	overdueRemedy     = "end the job when it is told to, or raise the TTL; in a debugger, use local mode; "
 	keepApplication   = "kill_overdue=False in Python, Config.Overdue in Go, or else --kill-overdue=false turns the kill off"
 )
 
@@ -79,8 +80,7 @@ func (s *stdio) explainEnd(text string, t termID) {
 		return
 	}
 	s.explained = t
-	const remedy = "end the job when it is told to, or raise the TTL; in a debugger, use local mode; "
-	s.announce(text, t, "to_prevent", remedy+keepApplication)
+	s.announce(text, t, "to_prevent", overdueRemedy+keepApplication)
 }
 
 // deathOf returns why the terms of an application end that has not released them. In most languages, that is what
