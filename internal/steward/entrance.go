@@ -37,11 +37,21 @@ func (l *loop) enter() {
 			for _, a := range answers {
 				l.answered(a)
 			}
-			if pause := l.pace.Answered(l.now() - began); pause > 0 && len(e.waiting) > 0 {
-				l.after(rand.N(time.Duration(pause)), func() { e.busy = false })
-			} else {
-				e.busy = false
-			}
+			l.pauseEntries(e, l.now()-began)
 		})
 	}()
+}
+
+// pauseEntries lets the next batch go, at once or after a pause.
+func (l *loop) pauseEntries(e *entrance, took election.Time) {
+	pauseMax := l.pace.Entered(took, len(e.waiting) > 0)
+	if e.busy = pauseMax > 0; !e.busy {
+		return
+	}
+	pause := rand.N(pauseMax)
+	if time.Duration(pause) >= time.Second {
+		l.cfg.Log.Warn("pausing before entering further queues, since the service is slow",
+			"for", span(pause), "last_entry_took", span(took), "queues", len(e.waiting))
+	}
+	l.after(time.Duration(pause), func() { e.busy = false })
 }

@@ -10,10 +10,11 @@ type Pace struct {
 
 	size     int
 	quickest Time // of all round trips; 0 before the first
+	calm     bool // see Entered
 }
 
 // Restart forgets how large the requests have grown. After an outage, that says nothing about the service.
-func (p *Pace) Restart() { p.size = 0 }
+func (p *Pace) Restart() { p.size, p.calm = 0, false }
 
 // Size returns how many queues the next request may have.
 func (p *Pace) Size() int {
@@ -39,4 +40,16 @@ func (p *Pace) Answered(took Time) (pauseMax Time) {
 	}
 	p.size = max(p.Size()/2, entersMin)
 	return min(4*took, 2*p.TTL)
+}
+
+// Entered is Answered for a request that has entered queues. more says whether others wait behind it.
+//
+// A lease outlasts a short outage, and one entry may have waited that out. So only a second slow answer in a row shows
+// load. Under a new lease the first one does, since the service has just answered the grant.
+func (p *Pace) Entered(took Time, more bool) (pauseMax Time) {
+	pauseMax, wasCalm := p.Answered(took), p.calm
+	if p.calm = pauseMax == 0 || !more; wasCalm || !more {
+		return 0
+	}
+	return pauseMax
 }

@@ -71,3 +71,25 @@ func TestSteward_RenewsBeforeItEntersAfterALapse(t *testing.T) {
 	s.Answered(2401*ms, Answer{Request: s.Step(2400 * ms).Requests[0], Sent: 2400 * ms})
 	expect(t, s.Step(2401*ms), nil, Enter)
 }
+
+// Goal: an entry that has waited out a restart of the service holds up no other. Lasting load still makes them pause.
+func TestPace_TakesAnOutageForNoLoad(t *testing.T) {
+	const quick, slow, last = 5, 5000, -5000 // no entry waits behind the last
+	for name, c := range map[string]struct {
+		took   []Time
+		pauses bool
+	}{
+		"an outage":         {[]Time{quick, slow}, false},
+		"two, far apart":    {[]Time{quick, last, slow}, false},
+		"load":              {[]Time{quick, slow, slow}, true},
+		"under a new lease": {[]Time{slow}, true},
+	} {
+		p, pause := Pace{TTL: 15_000 * ms}, Time(0)
+		for _, took := range c.took {
+			pause = p.Entered(max(took, -took)*ms, took > 0)
+		}
+		if (pause > 0) != c.pauses {
+			t.Errorf("%s: the pause is up to %d ms", name, pause/ms)
+		}
+	}
+}
