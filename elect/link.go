@@ -184,8 +184,8 @@ func (l *link) elected(name string, token int64) {
 func (l *link) promised(n uint64, ms int64) {
 	l.unanswered = 0
 	started := l.holder.Promised(l.steward.clock.now(), n, ms)
-	for _, e := range l.steward.entries {
-		if e.term != nil {
+	for _, held := range l.holder.Extended() {
+		if e := l.steward.entries[held.Election]; e != nil && e.term != nil {
 			e.term.extend(ms)
 		}
 	}

@@ -18,23 +18,22 @@ type attempt struct {
 	behind bool // another key was seen before its own
 }
 
-// answerTries tells the application where it would have to wait.
-func (s *stdio) answerTries() {
-	for name, a := range s.tries {
-		if a.behind || !s.rules.Behind(name) {
-			continue
-		}
-		a.behind = true
-		time.AfterFunc(releaseTime+time.Duration(s.history.roundTrip), func() {
-			ctx, cancel := context.WithTimeout(s.ctx, catchUpMax)
-			defer cancel()
-			s.client.CatchUp(ctx)
-			s.post(func() {
-				if a.behind = false; s.tries[name] == a && s.rules.Behind(name) {
-					delete(s.tries, name)
-					s.out.line("busy", a.n)
-				}
-			})
-		})
+// answerTry tells the application if it would have to wait in a queue, and has asked for that.
+func (s *stdio) answerTry(name string) {
+	a := s.tries[name]
+	if a == nil || a.behind || !s.rules.Behind(name) {
+		return
 	}
+	a.behind = true
+	time.AfterFunc(releaseTime+time.Duration(s.history.roundTrip), func() {
+		ctx, cancel := context.WithTimeout(s.ctx, catchUpMax)
+		defer cancel()
+		s.client.CatchUp(ctx)
+		s.post(func() {
+			if a.behind = false; s.tries[name] == a && s.rules.Behind(name) {
+				delete(s.tries, name)
+				s.out.line("busy", a.n)
+			}
+		})
+	})
 }

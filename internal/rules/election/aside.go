@@ -50,6 +50,7 @@ type Aside struct {
 	trying bool
 	tries  int
 	tryAt  Time
+	lookAt Time // see restAfterWalk
 }
 
 // TripMax returns how long a round trip with a write may take, if a transfer is not to endanger a lease.
@@ -74,7 +75,10 @@ func (a *Aside) Notice(now Time, n Notice) {
 // Step returns the voter to which leadership is to go now, or 0. Tried must follow the attempt.
 // The renewals of a master make it step often enough, so Step needs no timer.
 func (a *Aside) Step(now Time, s *Steward, r Reign) (to uint64) {
-	a.observe(now, r)
+	if a.observe(now, r); now < a.lookAt {
+		return 0
+	}
+	a.lookAt = now + restAfterWalk(s.entries.len())
 	voters, rest := len(r.Others)+1, asideAfter
 	if a.healthy < len(r.Others) {
 		rest += 2 * s.cfg.TTL // a new leader would lengthen the lease of a lost machine
@@ -143,7 +147,7 @@ func (r Reign) successor(tripMax Time) uint64 {
 // otherMasters returns how many other stewards are first in the queues in which this one is a candidate.
 func (s *Steward) otherMasters() int {
 	var leases []int64
-	for _, e := range s.entries {
+	for _, e := range s.entries.all() {
 		if e.role == candidate && len(e.queue) > 0 && !e.key.oldest && !slices.Contains(leases, e.queue[0].Lease) {
 			leases = append(leases, e.queue[0].Lease)
 		}

@@ -44,7 +44,7 @@ func TestAside_Attempts(t *testing.T) {
 	mastersAt := func(leases ...int64) func(*asideCase) {
 		return func(c *asideCase) {
 			for _, l := range leases {
-				c.s.entries = append(c.s.entries, &entry{role: candidate, queue: []Candidate{{Lease: l}}})
+				c.s.entries.add(&entry{role: candidate, queue: []Candidate{{Lease: l}}})
 			}
 		}
 	}

@@ -19,6 +19,7 @@ type entry struct {
 	joined      int64       // the token of the latest Joined
 	key         key
 	term        *term // nil unless the application still has to say done
+	slot
 }
 
 // key is what a steward knows of its key in a queue, under the current lease.
@@ -87,7 +88,9 @@ func (s *Steward) stepKey(now Time, e *entry, wanted bool) {
 		s.notify(Notice{Kind: Joined, Election: e.name, Token: token})
 	case e.role == candidate && k.oldest && !s.ending(now):
 		k.spent, e.term = token, &term{token: token, lease: s.lease.id, key: k.seen.Key}
-		if s.cfg.Command {
+		if s.holding[s.lease.id]++; !s.cfg.Command {
+			s.promised.unbound = append(s.promised.unbound, e.term)
+		} else {
 			e.term.bound = Never
 			s.postponeCommands(now)
 		}

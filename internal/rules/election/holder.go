@@ -33,19 +33,27 @@ type Held struct {
 	Token    int64
 	Phase    Phase
 	Deadline Time // on the application's clock; 0 unless a job has started
+	done     bool
 }
 
 // Valid reports whether the job may act.
 func (t *Held) Valid(now Time) bool { return now < t.Deadline }
+
+func (t *Held) isDone() bool { return t.done }
 
 // Holder is the application's half of the protocol, for the life of one steward. Callers pass
 // readings of one clock that never go back, and are positive.
 type Holder struct {
 	Grace Time // from the steward's hello
 
-	terms []*Held
-	asked []Time // when the unanswered asks were sent; the last one has the number last
-	last  uint64
+	terms    []*Held          // oldest first; up to half of them may be done
+	byName   map[string]*Held // those that are not
+	pending  []*Held          // those that may be in that phase
+	extended Time             // the deadline of the latest promise that all terms have got
+	served   []*Held          // see Extended
+	wake     Time             // no grace begins before it
+	asked    []Time           // when the unanswered asks were sent; the last one has the number last
+	last     uint64
 }
 
 // Ask returns the number of an ask. now must be read before the ask is sent.
@@ -58,23 +66,35 @@ func (h *Holder) Ask(now Time) uint64 {
 // Elected records a new term.
 func (h *Holder) Elected(election string, token int64) *Held {
 	t := &Held{Election: election, Token: token}
-	h.terms = append(h.terms, t)
+	if h.byName == nil {
+		h.byName = map[string]*Held{}
+	}
+	h.terms, h.pending, h.byName[election] = append(h.terms, t), append(h.pending, t), t
 	return t
 }
 
-// Promised applies the answer to ask n, and returns the terms whose jobs are to start.
+// Promised applies the answer to ask n, and returns the terms whose jobs are to start. Extended then
+// returns those whose deadlines may have moved.
+//
+// Each election is followed by an ask. So with many terms, a promise that adds very little serves only the new ones.
 func (h *Holder) Promised(now Time, n uint64, ms int64) (started []*Held) {
+	h.served = nil
 	if n > h.last || h.last-n >= uint64(len(h.asked)) {
 		return nil // never asked, or answered before
 	}
 	at := len(h.asked) - 1 - int(h.last-n)
 	deadline := h.asked[at] + Time(min(max(ms, 0), promiseMax))*Millisecond
-	h.asked = h.asked[at+1:]
-	for _, t := range h.terms {
+	h.asked, h.served, h.pending = h.asked[at+1:], h.pending, nil
+	if len(h.terms) <= few || deadline-h.extended > (deadline-now)/gainParts {
+		h.served, h.extended = h.terms, deadline
+	}
+	for _, t := range h.served {
 		switch {
 		case t.Phase == Pending && now < deadline-h.Grace:
 			t.Phase, t.Deadline = Running, deadline
-			started = append(started, t)
+			started, h.wake = append(started, t), min(h.wake, deadline-h.Grace)
+		case t.Phase == Pending:
+			h.pending = append(h.pending, t)
 		case t.Phase == Running && now < t.Deadline-h.Grace:
 			t.Deadline = max(t.Deadline, deadline)
 		}
@@ -82,9 +102,15 @@ func (h *Holder) Promised(now Time, n uint64, ms int64) (started []*Held) {
 	return started
 }
 
+// Extended returns the terms to which the latest promise was applied. Done must not be called while they are in use.
+func (h *Holder) Extended() []*Held { return h.served }
+
 // Expire returns the terms whose jobs are to end since the deadline is near, and when to call it
 // again. The caller sends stopping for each.
 func (h *Holder) Expire(now Time) (ending []*Held, wake Time) {
+	if len(h.terms) > few && now < h.wake {
+		return nil, h.wake
+	}
 	wake = Never
 	for _, t := range h.terms {
 		switch {
@@ -96,16 +122,16 @@ func (h *Holder) Expire(now Time) (ending []*Held, wake Time) {
 			wake = min(wake, t.Deadline-h.Grace)
 		}
 	}
+	h.wake = wake
 	return ending, wake
 }
 
 // Stop applies a stop line, and returns the term, or nil if it is done.
 func (h *Holder) Stop(now Time, election string, token int64, why Reason) *Held {
-	at := slices.IndexFunc(h.terms, func(t *Held) bool { return t.Token == token && t.Election == election })
-	if at < 0 {
+	t := h.byName[election]
+	if t == nil || t.Token != token {
 		return nil
 	}
-	t := h.terms[at]
 	t.Phase = Ending
 	if why == Deleted {
 		t.Deadline = min(t.Deadline, now)
@@ -118,11 +144,15 @@ func (h *Holder) Lost() []*Held {
 	for _, t := range h.terms {
 		t.Phase = Ending
 	}
-	return slices.Clone(h.terms)
+	return slices.DeleteFunc(slices.Clone(h.terms), (*Held).isDone)
 }
 
 // Done makes a term invalid and forgets it. The caller sends done afterwards.
 func (h *Holder) Done(t *Held) {
-	t.Phase, t.Deadline = Ending, 0
-	h.terms = slices.DeleteFunc(h.terms, func(other *Held) bool { return other == t })
+	if t.Phase, t.Deadline, t.done = Ending, 0, true; h.byName[t.Election] == t {
+		delete(h.byName, t.Election)
+	}
+	if len(h.terms) > 2*len(h.byName) {
+		h.terms = slices.DeleteFunc(h.terms, (*Held).isDone)
+	}
 }

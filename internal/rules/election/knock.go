@@ -122,10 +122,14 @@ func (e *entry) waits() bool {
 	return e.role == candidate && e.term == nil && token == e.key.seen.Token && token > e.key.spent
 }
 
-// stepKnocks knocks wherever this steward is preferred.
+// stepKnocks knocks wherever this steward is preferred. That depends on all entries, and can wait a little.
 func (s *Steward) stepKnocks(now Time) {
+	if s.claim.entry == nil && !s.due(now, s.knocksAt) {
+		return
+	}
+	s.knocksAt = now + restAfterWalk(s.entries.len())
 	spreads := false
-	for _, e := range s.entries {
+	for _, e := range s.entries.all() {
 		switch k := &e.key; {
 		case k.ground == byLoad:
 			spreads = true

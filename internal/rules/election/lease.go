@@ -46,7 +46,7 @@ func (s *Steward) checkLease(now Time) {
 	}
 	s.lapsed = why == Lapsed
 	s.notify(Notice{Kind: LeaseLost, Lease: s.lease.id, Why: why})
-	for _, e := range s.entries {
+	for _, e := range s.entries.all() {
 		if e.term.holds(s.lease.id) {
 			e.term.stop(why)
 		}
@@ -56,20 +56,23 @@ func (s *Steward) checkLease(now Time) {
 
 func (s *Steward) abandonLease() {
 	s.former, s.lease = append(s.former, s.lease.id), lease{}
-	for _, e := range s.entries {
-		e.key = key{}
+	for _, e := range s.entries.all() {
+		s.entries.touch(e).key = key{}
 	}
 }
 
 // mayRevoke reports whether a closed steward has no term, and no key that it waits to see deleted.
 func (s *Steward) mayRevoke() bool {
+	if s.Leading() {
+		return false
+	}
 	keys := 0
-	for _, e := range s.entries {
+	for _, e := range s.entries.all() {
 		if e.key.token() != 0 || e.key.leaving {
 			keys++
 		}
 	}
-	return !s.Leading() && (keys == 0 || keys > removesMax)
+	return keys == 0 || keys > removesMax
 }
 
 // renewAt returns when the next renewal is due. A master renews twice as often as a candidate that waits,
@@ -96,7 +99,7 @@ func (s *Steward) stepLease(now Time, needed bool) {
 		s.request(Request{Kind: Renew, Lease: l.id})
 	}
 	s.former = slices.DeleteFunc(s.former, func(id int64) bool {
-		if slices.ContainsFunc(s.entries, func(e *entry) bool { return e.term.holds(id) }) {
+		if s.holding[id] > 0 {
 			return false
 		}
 		s.leaves++

@@ -62,6 +62,10 @@ const (
 	// knockPauseMax bounds the pause between knocks that have no effect.
 	knockPauseMax = 60_000 * Millisecond
 
+	// few is the number of elections or terms up to which a walk over all of them costs nothing worth saving.
+	few = 64
+	// A promise extends more than a few terms only if it adds 1/gainParts of its length. That is about TTL/80.
+	gainParts = 64
 	// removesMax is how many keys a closing steward deletes one by one, which lets a successor tell a
 	// release from an expiry. With more it only revokes its lease.
 	removesMax = 16

@@ -64,7 +64,7 @@ func (s *Steward) postponeCommands(now Time) {
 	if !s.cfg.Command {
 		return
 	}
-	for _, e := range s.entries {
+	for _, e := range s.entries.all() {
 		if e.leads() {
 			s.postpone(now, e.term, s.KillAt()-s.cfg.Grace)
 		}

@@ -10,7 +10,7 @@ func (l loads) uneven(from, to int64) bool { return l[from] >= l[to]+2 }
 // loads counts a term that is being given up for its successor.
 func (s *Steward) loads() loads {
 	l := loads{}
-	for _, e := range s.entries {
+	for _, e := range s.entries.all() {
 		if !e.rank.Spread || len(e.queue) == 0 {
 			continue
 		}
@@ -72,9 +72,9 @@ func (s *Steward) stepSpread(now Time, spreads bool) {
 		return
 	}
 	var best *entry
-	l, uneven := s.loads(), false
-	for i := range s.entries { // stewards begin at different entries, so that they seldom claim the same one
-		switch e := s.entries[(uint64(i)+uint64(s.lease.id))%uint64(len(s.entries))]; {
+	l, uneven, all := s.loads(), false, s.entries.all()
+	for i := range all { // stewards begin at different entries, so that they seldom claim the same one
+		switch e := all[(uint64(i)+uint64(s.lease.id))%uint64(len(all))]; {
 		case e.key.ground != byLoad || !e.waits() || e.key.moving():
 		case !l.uneven(e.queue[0].Lease, s.lease.id):
 			e.key.pause, e.key.next = 0, 0

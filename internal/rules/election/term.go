@@ -101,6 +101,9 @@ func (s *Steward) stepTerm(now Time, e *entry, away Reason) {
 			notify(Clear)
 		}
 		if t.released = over && (!t.guarded || s.due(now, t.clearBy)); t.released {
+			if s.holding[t.lease]--; s.holding[t.lease] == 0 {
+				delete(s.holding, t.lease)
+			}
 			notify(Released)
 		}
 	}
