@@ -1,6 +1,7 @@
 """Tests with real stewards, for the service or store at ENDPOINT. test/clients starts that, and runs them."""
 
 import asyncio
+import contextlib
 import os
 import select
 import signal
@@ -64,6 +65,15 @@ class Threads(unittest.TestCase):
             self.assertRaisesRegex(veche.Error, "thread of the steward has failed", start)
             for thread in set(threading.enumerate()) - before:
                 thread.join()
+
+    def test_many_terms(self) -> None:
+        """Goal: with more terms than each promise serves, all outlast the TTL, and end with the promises."""
+        with start(ttl=8) as steward, contextlib.ExitStack() as blocks:
+            terms = [blocks.enter_context(steward.lead(f"many/{n}")) for n in range(200)]
+            self.assertFalse(terms[0].ended.wait(8))
+            self.assertTrue(all(term.valid() for term in terms))
+            with mock.patch("veche._link.Link._promised"):
+                self.assertTrue(all(term.ended.wait(50) for term in terms))
 
     def test_without_poll(self) -> None:
         """Goal: the pipes work as under eventlet. Method: remove select.poll, and fill both."""
