@@ -77,6 +77,17 @@ func (e erlangNodes) lock() {
 		veche:trans(invoice, fun() -> erpc:call(a@localhost, erlang, whereis, [holder]) end, infinity)`, "{ok,undefined}")
 }
 
+// leadMany has more terms than each promise serves. All begin, outlast the TTL, and can be given up.
+func (e erlangNodes) leadMany() {
+	n := e.start("a", 10000)
+	n.is(`Names = [{many, I} || I <- lists:seq(1, 200)],
+		Idle = #{id => job, start => {gen_event, start_link, []}},
+		length(Terms = [begin {ok, _} = veche:start_child(N, Idle), {ok, _} = veche:await(N, infinity),
+			{ok, T} = veche:term(N), T end || N <- Names])`, "200")
+	n.is(`timer:sleep(10000), lists:all(fun veche:valid/1, Terms)`, "true")
+	n.is(`{lists:usort([veche:stop_child(N) || N <- Names]), lists:any(fun veche:valid/1, Terms)}`, "{[ok],false}")
+}
+
 // fenceRemoteWork holds a call of the page's module back until the next master has written.
 func (e erlangNodes) fenceRemoteWork() {
 	e.write(map[string]string{"ledger.erl": testenv.CodeBlocks(e.t, erlangApp+"/../singletons.md", "erlang", 2)[1]})

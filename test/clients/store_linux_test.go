@@ -66,6 +66,7 @@ func TestStore_Erlang(t *testing.T) {
 	for name, test := range map[string]func(erlangNodes){
 		"giving way": erlangNodes.giveWay, "once": erlangNodes.runOnce, "locks": erlangNodes.lock,
 		"other nodes": erlangNodes.fenceRemoteWork, "keys and groups": erlangNodes.useKeysAndGroups,
+		"many terms": erlangNodes.leadMany,
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := startStore(t)

@@ -6,7 +6,7 @@
 %% a step forward counts as a suspend, which can only shorten a term.
 -module(veche_clock).
 
--export([read/0]).
+-export([read/0, slept/0]).
 
 %% Each call counts, since a message to a master reads this clock.
 -compile({inline, [state/0, wall/0]}).
@@ -39,6 +39,10 @@ read() ->
             atomics:put(Cells, ?SKEW, Skew),
             erlang:monotonic_time(millisecond) + atomics:get(Cells, ?SLEPT)
     end.
+
+%% @doc Returns the time in suspend that the readings so far have counted.
+-spec slept() -> non_neg_integer().
+slept() -> atomics:get(element(1, state()), ?SLEPT).
 
 -spec state() -> state().
 state() ->

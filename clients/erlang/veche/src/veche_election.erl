@@ -4,7 +4,8 @@
 %% All functions run in the process `veche_steward', so none may wait.
 -module(veche_election).
 
--export([new/4, candidate/1, is_queued/1, campaign/2, give_up/3, elected/3, promised/3, guard/2, expire/1]).
+-export([new/4, candidate/1, is_queued/1, is_pending/1, attempts/1]).
+-export([campaign/2, give_up/2, elected/3, promised/3, guard/1, expire/2]).
 -export([yielding/3, stopped/4, refused/2, orphan/2, retire/2, report/4, sweep/1, remove/2, stance/1, admitted/2]).
 
 -export_type([t/0, steward/0]).
@@ -51,6 +52,15 @@ candidate(E) -> E#election.candidate.
 -spec is_queued(t()) -> boolean().
 is_queued(E) -> E#election.queued.
 
+%% @doc Returns whether a term waits for its first promise.
+-spec is_pending(t() | gone) -> boolean().
+is_pending(E) -> E =/= gone andalso E#election.pending =/= undefined.
+
+%% @doc Returns the number of the line try that the present steward may answer, if there is one.
+-spec attempts(t() | gone) -> [binary()].
+attempts(#election{attempt = N, queued = true}) when is_binary(N) -> [N];
+attempts(_E) -> [].
+
 -spec campaign(t(), steward()) -> t().
 campaign(#election{queued = false, paused = false, job = undefined} = E, #{port := _} = S) ->
     case E of
@@ -69,10 +79,8 @@ attempt(#election{lock = #{attempt := true}, entry = [Name | _]} = E, S) ->
 attempt(E, _S) ->
     E.
 
--spec give_up(binary(), busy | timeout, t()) -> t().
-give_up(Attempt, Why, E) ->
-    _ = E#election.attempt =:= Attempt andalso veche_keeper:give_up(E#election.keeper, Why),
-    E.
+-spec give_up(busy | timeout, t()) -> ok.
+give_up(Why, E) -> veche_keeper:give_up(E#election.keeper, Why).
 
 -spec elected(veche:token(), t(), steward()) -> t().
 elected(Token, E, S) ->
@@ -95,42 +103,43 @@ stance(#election{pending = Token} = E) -> {claim, Token, kind(E)}.
 kind(#election{lock = none}) -> job;
 kind(#election{}) -> lock.
 
--spec promised(integer(), t(), steward()) -> t().
-promised(Deadline, #election{job = {running, Term}} = E, _S) ->
-    veche_term:extend(Term, Deadline),
+%% @doc Applies a promise that has arrived now. At the limit the node halts, unless the job has ended. That is just
+%% after the end of the promise, when the steward would kill it and log why.
+-spec promised({Now :: integer(), Deadline :: integer(), Limit :: integer()}, t(), steward()) -> t().
+promised({Now, Deadline, Limit}, #election{job = {running, Term}} = E, _S) ->
+    veche_term:extend(Term, Now, Deadline, Limit),
     E;
-promised(Deadline, #election{job = undefined, pending = Token, admitted = true} = E, #{grace := Grace} = S) when
-    Token =/= undefined
+promised({_, Deadline, Limit}, #election{job = undefined, pending = Token} = E, #{grace := Grace} = S) when
+    Token =/= undefined, E#election.admitted
 ->
     case veche_term:clock() < Deadline - Grace of
         true ->
             Term = local(veche_term:new(hd(E#election.entry), Token, Deadline, Grace), S),
+            veche_term:set_limit(Term, Limit),
             veche_keeper:begin_term(E#election.keeper, Term),
+            veche_overdue:arm(Term),
             E#election{pending = undefined, job = {running, Term}, ending = undefined};
         false ->
             E
     end;
-promised(_Deadline, E, _S) ->
+promised(_Promise, E, _S) ->
     E.
 
 -spec local(veche_term:t(), steward()) -> veche_term:t().
 local(Term, #{local_end := Ms}) -> veche_term:local(Term, Ms);
 local(Term, _S) -> Term.
 
-%% The node halts just after the end of the promise, when the steward would kill it and log why.
--spec guard(integer(), t()) -> t().
-guard(Limit, #election{job = {running, Term}} = E) ->
-    _ = veche_term:clock() < veche_term:promised(Term) andalso veche_overdue:arm(Term, Limit),
-    E;
-guard(_Limit, E) ->
-    E.
+-spec guard(t()) -> ok.
+guard(#election{job = {_, Term}}) -> veche_overdue:arm(Term);
+guard(#election{job = undefined}) -> ok.
 
 %% After a suspend, the keeper's timer is late.
--spec expire(t()) -> ok.
-expire(#election{job = {_, Term}, keeper = Keeper}) ->
-    _ = veche_term:valid(Term) orelse veche_keeper:end_term(Keeper, Term, expired),
+-spec expire(Now :: integer(), t()) -> ok.
+expire(Now, #election{job = {_, Term}, keeper = Keeper}) ->
+    Valid = Now < veche_term:deadline(Term) orelse veche_term:valid(Term),
+    _ = Valid orelse veche_keeper:end_term(Keeper, Term, expired),
     ok;
-expire(#election{job = undefined}) ->
+expire(_Now, #election{job = undefined}) ->
     ok.
 
 %% The term goes on being extended. A lock is asked only if `args' has a rank, and gives way by ending as usual.

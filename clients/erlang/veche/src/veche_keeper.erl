@@ -10,7 +10,7 @@
 -behaviour(gen_server).
 
 -export([start/1, outcome/2, begin_term/2, end_term/3, await_end/2, leave/2, give_up/2, respecified/2, name/3]).
--export([predecessor/2, await_verdict/1, tell/3]).
+-export([predecessor/2, await_verdict/1, tell/3, look_ms/0]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2]).
 
 -export_type([plan/0, lock/0, outcome/0]).
@@ -148,6 +148,10 @@ await_verdict(Keeper) ->
 %% @doc Emits an event with the election's name, as the user has written it.
 -spec tell(pid(), veche_events:event(), map()) -> ok.
 tell(Keeper, Event, Facts) -> gen_server:cast(Keeper, {tell, Event, Facts}).
+
+%% @doc Returns the longest time between two looks of a keeper at the clock, without a suspend.
+-spec look_ms() -> pos_integer().
+look_ms() -> ?LOOK_MS.
 
 %% @doc Gives the election's name to a process, or takes it away.
 -spec name(pid(), veche_term:t(), pid() | undefined) -> yes | no.

@@ -5,7 +5,7 @@
 %% SIGKILL. This is no `gen_server', because `sys:suspend/1' must not disarm it.
 -module(veche_overdue).
 
--export([wanted/1, start_link/1, arm/2, disarm/1, is_on/0, enforce/1, loop/1]).
+-export([wanted/1, start_link/1, arm/1, disarm/1, is_on/0, enforce/1, loop/2]).
 
 %% The exit code of veche elect for a lost term.
 -define(EXIT_LOST, 75).
@@ -13,6 +13,8 @@
 -define(LOOK_MS, 100).
 %% The time that the line which explains a halt gets to reach standard error.
 -define(WRITE_MS, 10).
+%% The longest time between two searches for the earliest limit.
+-define(SEARCH_MS, 60000).
 
 -spec wanted(veche_config:command()) -> boolean().
 wanted({_Program, Args, _Variables}) ->
@@ -23,16 +25,17 @@ wanted({_Program, Args, _Variables}) ->
 start_link(Command) ->
     case wanted(Command) of
         true ->
-            Pid = proc_lib:spawn_opt(?MODULE, loop, [#{}], [link, {priority, high}]),
+            Pid = proc_lib:spawn_opt(?MODULE, loop, [#{}, veche_term:clock()], [link, {priority, high}]),
             true = register(?MODULE, Pid),
+            veche_steward:restate(),
             {ok, Pid};
         false ->
             ignore
     end.
 
-%% @doc Sets the time by which a term's job must have ended.
--spec arm(veche_term:t(), integer()) -> ok.
-arm(Term, Limit) -> tell({arm, Term, Limit - ?WRITE_MS}).
+%% @doc Has the node halted at the limit of a term, which each promise moves, unless it is disarmed by then.
+-spec arm(veche_term:t()) -> ok.
+arm(Term) -> tell({arm, Term}).
 
 -spec disarm(veche_term:t()) -> ok.
 disarm(Term) -> tell({disarm, Term}).
@@ -63,14 +66,25 @@ tell(Message) ->
     _ = [Pid ! Message || Pid <- [whereis(?MODULE)], is_pid(Pid)],
     ok.
 
--spec loop(#{veche_term:t() => integer()}) -> no_return().
-loop(Limits) ->
+%% No limit is earlier than `Due', so the terms are searched only then.
+-spec loop(#{veche_term:t() => []}, Due :: integer()) -> no_return().
+loop(Terms, Due) ->
     Now = veche_term:clock(),
-    Left = lists:min([Now + ?LOOK_MS | maps:values(Limits)]) - Now,
     receive
-        {arm, Term, Limit} -> ?MODULE:loop(Limits#{Term => max(Limit, maps:get(Term, Limits, Limit))});
-        {disarm, Term} -> ?MODULE:loop(maps:remove(Term, Limits))
-    after max(0, Left) ->
-        _ = [halt_node(Term) || {Term, At} <- maps:to_list(Limits), At =< Now],
-        ?MODULE:loop(Limits)
+        {arm, Term} -> ?MODULE:loop(Terms#{Term => []}, min(Due, limit(Term)));
+        {disarm, Term} -> ?MODULE:loop(maps:remove(Term, Terms), Due)
+    after max(0, min(Due - Now, ?LOOK_MS)) ->
+        ?MODULE:loop(Terms, look(Terms, Due, Now))
     end.
+
+%% Halts the node if a limit has passed, and otherwise returns when to search again.
+-spec look(#{veche_term:t() => []}, Due :: integer(), Now :: integer()) -> integer().
+look(_Terms, Due, Now) when Now < Due ->
+    Due;
+look(Terms, _Due, Now) ->
+    Limits = [{limit(Term), Term} || Term <- maps:keys(Terms)],
+    _ = [halt_node(Term) || {At, Term} <- Limits, At =< Now],
+    lists:min([Now + ?SEARCH_MS | [At || {At, _} <- Limits]]).
+
+-spec limit(veche_term:t()) -> integer().
+limit(Term) -> veche_term:limit(Term) - ?WRITE_MS.

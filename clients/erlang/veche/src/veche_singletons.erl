@@ -41,8 +41,8 @@ stop_child(Key) ->
 
 stop(Key) ->
     try
-        case lists:keyfind(Key, 1, supervisor:which_children(?MODULE)) of
-            {Key, Candidate, _, _} when is_pid(Candidate) ->
+        case candidate(Key) of
+            Candidate when is_pid(Candidate) ->
                 veche_candidate:retire(Candidate),
                 _ = supervisor:terminate_child(?MODULE, Key),
                 ok;
@@ -52,6 +52,15 @@ stop(Key) ->
     catch
         %% The application does not run.
         exit:_ -> {error, not_found}
+    end.
+
+%% The supervisor can only list all its children. So it is asked only about a candidate that is in no election.
+-spec candidate(binary()) -> pid() | restarting | undefined.
+candidate(Key) ->
+    Entered = veche_steward:candidate(Key),
+    case is_pid(Entered) andalso process_info(Entered, parent) =:= {parent, whereis(?MODULE)} of
+        true -> Entered;
+        false -> hd([Child || {Id, Child, _, _} <- supervisor:which_children(?MODULE), Id =:= Key] ++ [undefined])
     end.
 
 -spec init([]) -> {ok, {supervisor:sup_flags(), []}}.

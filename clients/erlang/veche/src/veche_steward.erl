@@ -8,7 +8,7 @@
 
 -behaviour(gen_server).
 
--export([start_link/2, open/0, arrival/0, drain/0, enter/4, campaigns/1, ttl/0, respecified/1]).
+-export([start_link/2, open/0, arrival/0, drain/0, enter/4, campaigns/1, candidate/1, ttl/0, respecified/1]).
 -export([program/2, stopping/2, ending/2, done/2, pause/2, resume/2, leave/2, judge/1, restate/0]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
@@ -38,6 +38,12 @@
 -define(EXIT_MS, 8000).
 -define(SUCCESSOR_MS, 25000).
 -define(RETURN_MS, 18000).
+%% How long candidate/1 waits, whose caller has a slower way.
+-define(CANDIDATE_MS, 1000).
+%% Each election is followed by an ask. So with more than FEW elections, a promise serves only the new terms, unless it
+%% adds 1/GAIN_PARTS of its length.
+-define(FEW, 64).
+-define(GAIN_PARTS, 64).
 %% Bounds the milliseconds in a line, so that they fit a timer.
 -define(MS_MAX, (1 bsl 40)).
 
@@ -48,6 +54,9 @@
     %% What the stewards have learned of their cluster, for the next one.
     known = <<"nothing">> :: binary(),
     elections = #{} :: #{binary() => veche_election:t()},
+    %% Those of them that wait for a term's first promise, and those that have sent a line try, by its number.
+    pending = #{} :: #{binary() => []},
+    attempts = #{} :: #{binary() => binary()},
     %% The callers of open/0 and drain/0. Once drained, no election is entered.
     opener :: gen_server:from() | undefined,
     drain :: gen_server:from() | drained | undefined,
@@ -56,6 +65,8 @@
     pause = ?PAUSE_MIN_MS :: pos_integer(),
     %% For the next start, hello or ask.
     timer :: reference() | undefined,
+    %% The machine's time in suspend, and when that was first seen.
+    slept = {unknown, 0} :: {non_neg_integer() | unknown, integer()},
 
     %% The rest belongs to the present steward.
     port :: port() | undefined,
@@ -74,6 +85,8 @@
     asks = [] :: [{pos_integer(), integer()}],
     last_ask = 0 :: non_neg_integer(),
     ask_due = false :: boolean(),
+    %% The deadline of the latest promise that all terms have got.
+    extended :: integer() | undefined,
     silence = 0 :: non_neg_integer()
 }).
 
@@ -113,6 +126,11 @@ respecified(Name) -> gen_server:cast(?MODULE, {respecified, Name, self()}).
 campaigns(Name) ->
     call({campaigns, Name}, false).
 
+%% @doc Returns the candidate that is in an election, unless this process is away or suspended.
+-spec candidate(binary()) -> pid() | undefined.
+candidate(Name) ->
+    call({candidate, Name}, undefined, ?CANDIDATE_MS).
+
 %% @doc Reports that a job has started a program.
 -spec program(veche_term:t(), veche_os:id()) -> ok.
 program(Term, Id) -> gen_server:cast(?MODULE, {{program, Id}, veche_term:name(Term), Term}).
@@ -144,13 +162,15 @@ leave(Owner, Name) -> cast(Owner, {leave, Name, self()}).
 -spec judge(veche_rivals:effect()) -> ok.
 judge(Verdict) -> gen_server:cast(?MODULE, Verdict).
 
-%% @doc Has all claims and terms reported to the directory again.
+%% @doc Has all claims and terms reported to the directory and to `veche_overdue' again.
 -spec restate() -> ok.
 restate() -> gen_server:cast(?MODULE, restate).
 
-call(Request, IfAway) ->
+call(Request, IfAway) -> call(Request, IfAway, infinity).
+
+call(Request, IfAway, Timeout) ->
     try
-        gen_server:call(?MODULE, Request, infinity)
+        gen_server:call(?MODULE, Request, Timeout)
     catch
         exit:_ -> IfAway
     end.
@@ -192,11 +212,14 @@ handle_call({enter, [Name | _] = Entry, Rank, Candidate, Lock}, {Keeper, _}, S) 
     end;
 handle_call(ttl, _From, S) ->
     {reply, ttl_ms(S), S};
+handle_call({candidate, Name}, _From, S) ->
+    {reply, hd([veche_election:candidate(E) || #{Name := E} <- [S#state.elections]] ++ [undefined]), S};
 handle_call({campaigns, Name}, _From, S) ->
     {reply, is_map_key(Name, S#state.elections), S}.
 
 -spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
 handle_cast(restate, S) ->
+    maps:foreach(fun(_, E) -> veche_election:guard(E) end, S#state.elections),
     Stances = maps:map(fun(_, E) -> veche_election:stance(E) end, S#state.elections),
     veche_directory:stand({all, maps:filter(fun(_, Stance) -> Stance =/= none end, Stances)}),
     {noreply, S};
@@ -255,14 +278,26 @@ timeout(greet, #state{port = Port} = S) ->
     veche_port:write(Port, [hello, 1, list_to_binary(os:getpid())]),
     after_ms(?HELLO_MS, silent, S);
 timeout(tick, #state{hello = {AskMs, _}, silence = Silence} = S) when Silence < ?SILENT_ASKS ->
-    maps:foreach(fun(_, E) -> veche_election:expire(E) end, S#state.elections),
-    after_ms(AskMs, tick, ask(S#state{silence = Silence + 1}));
+    after_ms(AskMs, tick, ask(expire(S#state{silence = Silence + 1})));
 timeout(tick, #state{hello = {AskMs, _}, local = true} = S) ->
     %% It may only be paused.
     after_ms(AskMs, tick, S);
 timeout(_Silent, #state{port = Port} = S) ->
     veche_port:kill(Port),
     lost(no_answer, S).
+
+%% After a suspend, the keepers' timers are late until they have next looked at the clock.
+-spec expire(#state{}) -> #state{}.
+expire(#state{elections = Elections, slept = {Slept, Since}} = S) ->
+    Now = veche_term:clock(),
+    case veche_clock:slept() of
+        Slept ->
+            Due = map_size(Elections) =< ?FEW orelse Now =< Since + 2 * veche_keeper:look_ms(),
+            _ = Due andalso maps:foreach(fun(_, E) -> veche_election:expire(Now, E) end, Elections),
+            S;
+        Longer ->
+            expire(S#state{slept = {Longer, Now}})
+    end.
 
 after_ms(Ms, Event, S) ->
     S#state{timer = erlang:start_timer(Ms, self(), Event)}.
@@ -384,10 +419,7 @@ words([<<"valid">>, Ask, Ms | _], S) ->
     N = veche_line:number(Ask),
     case lists:splitwith(fun({Number, _}) -> Number =/= N end, S#state.asks) of
         {Newer, [{N, Sent} | _]} ->
-            Deadline = Sent + ms(Ms),
-            Limit = Deadline + ms(Ms) div 7,
-            Extend = fun(E, Steward) -> veche_election:guard(Limit, veche_election:promised(Deadline, E, Steward)) end,
-            each(Extend, S#state{asks = Newer, silence = 0});
+            promised(Sent + ms(Ms), ms(Ms), S#state{asks = Newer, silence = 0});
         {_, []} ->
             S
     end;
@@ -396,9 +428,9 @@ words([<<"stop">>, Name, Token, Reason | _], S) ->
 words([<<"yield">>, Name, Token | _], S) ->
     update(Name, fun(E) -> veche_election:yielding(veche_line:number(Token), E, steward(S)) end, S);
 words([<<"busy">>, N | _], S) ->
-    each(fun(E, _) -> veche_election:give_up(N, busy, E) end, S);
+    give_up(N, busy, S);
 words([<<"error">>, _Text, <<"try">>, N | _], S) ->
-    each(fun(E, _) -> veche_election:give_up(N, timeout, E) end, S);
+    give_up(N, timeout, S);
 words([Verb | _] = Words, S) when Verb =:= <<"ready">>; Verb =:= <<"unready">> ->
     veche_health:answered(Words),
     S;
@@ -424,6 +456,20 @@ words([<<"error">> | Words], S) ->
 words(_Unknown, S) ->
     S.
 
+-spec promised(Deadline :: integer(), Ms :: non_neg_integer(), #state{}) -> #state{}.
+promised(Deadline, Ms, #state{elections = Elections, extended = Extended} = S) ->
+    Promise = {veche_term:clock(), Deadline, Deadline + Ms div 7},
+    Serve = fun(E, Steward) -> veche_election:promised(Promise, E, Steward) end,
+    case map_size(Elections) =< ?FEW orelse Extended =:= undefined orelse Deadline - Extended > Ms div ?GAIN_PARTS of
+        true -> each(Serve, S#state{extended = Deadline});
+        false -> each(Serve, maps:with(maps:keys(S#state.pending), Elections), S)
+    end.
+
+-spec give_up(Attempt :: binary(), busy | timeout, #state{}) -> #state{}.
+give_up(Attempt, Why, S) ->
+    _ = [veche_election:give_up(Why, map_get(Name, S#state.elections)) || #{Attempt := Name} <- [S#state.attempts]],
+    S.
+
 ms(Word) ->
     min(max(veche_line:number(Word), 0), ?MS_MAX).
 
@@ -438,8 +484,17 @@ steward(#state{drain = Drain}) ->
     #{draining => Drain =/= undefined}.
 
 each(Change, S) ->
+    each(Change, S#state.elections, S).
+
+each(Change, Elections, S) ->
     Steward = steward(S),
-    maps:fold(fun(Name, E, Acc) -> store(Name, Change(E, Steward), Acc) end, S, S#state.elections).
+    Apply = fun(Name, E, Acc) ->
+        case Change(E, Steward) of
+            E -> Acc;
+            Changed -> store(Name, Changed, Acc)
+        end
+    end,
+    maps:fold(Apply, S, Elections).
 
 update(Name, Change, S) ->
     case S#state.elections of
@@ -449,12 +504,18 @@ update(Name, Change, S) ->
 
 store(Name, E, #state{elections = Elections} = S) ->
     Stance = veche_election:stance(E),
-    Earlier = veche_election:stance(maps:get(Name, Elections, gone)),
-    _ = Stance =:= Earlier orelse veche_directory:stand({one, Name, Stance}),
-    case E of
-        gone -> S#state{elections = maps:remove(Name, Elections)};
-        _ -> S#state{elections = Elections#{Name => E}}
-    end.
+    Earlier = maps:get(Name, Elections, gone),
+    _ = Stance =:= veche_election:stance(Earlier) orelse veche_directory:stand({one, Name, Stance}),
+    Others = maps:without(veche_election:attempts(Earlier), S#state.attempts),
+    S#state{
+        attempts = maps:merge(Others, maps:from_keys(veche_election:attempts(E), Name)),
+        pending = put_if(veche_election:is_pending(E), Name, [], S#state.pending),
+        elections = put_if(E =/= gone, Name, E, Elections)
+    }.
+
+-spec put_if(boolean(), Key, Value, #{Key => Value}) -> #{Key => Value}.
+put_if(true, Key, Value, Map) -> Map#{Key => Value};
+put_if(false, Key, _Value, Map) -> maps:remove(Key, Map).
 
 drained(#state{drain = {_, _} = From, elections = Elections} = S) when map_size(Elections) =:= 0 ->
     veche_origin:update(#{drained => true}),

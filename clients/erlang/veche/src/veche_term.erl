@@ -4,8 +4,8 @@
 %% Times are milliseconds of `veche_clock', which counts a suspend, and which time warps do not move.
 -module(veche_term).
 
--export([clock/0, new/4, local/2, name/1, token/1, deadline/1, grace/1, valid/1, extend/2, shorten/2, revoke/1]).
--export([promised/1, mark_call/1, last_call/1]).
+-export([clock/0, new/4, local/2, name/1, token/1, deadline/1, grace/1, valid/1, extend/4, shorten/2, revoke/1]).
+-export([promised/1, limit/1, set_limit/2, mark_call/1, last_call/1]).
 
 -export_type([t/0]).
 
@@ -19,7 +19,7 @@
     token :: veche:token(),
     grace :: non_neg_integer(),
     %% The deadline, when a request was last announced, the deadline without a revocation,
-    %% and the time that was given to `local/2', or 0.
+    %% the time that was given to `local/2' or 0, and the limit.
     deadline :: atomics:atomics_ref()
 }).
 
@@ -31,7 +31,7 @@ clock() ->
 
 -spec new(binary(), veche:token(), integer(), non_neg_integer()) -> t().
 new(Name, Token, Deadline, Grace) ->
-    Cell = atomics:new(4, [{signed, true}]),
+    Cell = atomics:new(5, [{signed, true}]),
     atomics:put(Cell, 1, Deadline),
     atomics:put(Cell, 2, ?OVER),
     atomics:put(Cell, 3, Deadline),
@@ -79,12 +79,24 @@ valid(#term{deadline = Cell} = Term) ->
         error:badarg -> false
     end.
 
-%% @doc Moves the deadline forward, unless the grace has begun. Only one process may call it.
--spec extend(t(), integer()) -> ok.
-extend(#term{deadline = Cell, grace = Grace}, New) ->
-    Old = atomics:get(Cell, 3),
-    _ = New > Old andalso clock() < Old - Grace andalso [atomics:compare_exchange(Cell, I, Old, New) || I <- [1, 3]],
-    ok.
+%% @doc Moves the deadline and the limit forward, unless the grace has begun. Only one process may call it.
+-spec extend(t(), Now :: integer(), integer(), Limit :: integer()) -> ok.
+extend(#term{deadline = Cell, grace = Grace} = Term, Now, New, Limit) ->
+    case atomics:get(Cell, 3) of
+        Old when New > Old, Now < Old - Grace ->
+            set_limit(Term, Limit),
+            _ = atomics:compare_exchange(Cell, 1, Old, New),
+            atomics:put(Cell, 3, New);
+        _ ->
+            ok
+    end.
+
+%% @doc Returns the time by which the job must have ended; see `veche_overdue'.
+-spec limit(t()) -> integer().
+limit(#term{deadline = Cell}) -> atomics:get(Cell, 5).
+
+-spec set_limit(t(), integer()) -> ok.
+set_limit(#term{deadline = Cell}, Limit) -> atomics:put(Cell, 5, Limit).
 
 %% @doc Moves the deadline back, unless it is earlier. Only the process that extends it may call this.
 -spec shorten(t(), integer()) -> ok.

@@ -234,5 +234,5 @@ wrong_specification_fails_the_caller_test() ->
 invalid_term_stays_so_against_a_late_extension_test() ->
     [Seen, Unseen] = [veche_term:new(<<"job">>, 1, veche_term:clock(), -3600000) || _ <- [1, 2]],
     ?assertNot(veche:valid(Seen)),
-    [veche_term:extend(Term, veche_term:clock() + 3600000) || Term <- [Seen, Unseen]],
+    [veche_term:extend(Term, veche_term:clock(), veche_term:clock() + 3600000, 0) || Term <- [Seen, Unseen]],
     ?assertEqual([false, true], [veche:valid(Seen), veche:valid(Unseen)]).
