@@ -260,7 +260,7 @@ func (h *history) removed(name string, token int64) {
 		h.handedOver = h.now()
 		var gap any = span(h.now() - s.ended)
 		if h.cfg.Store != nil {
-			gap = fmt.Sprint(gap, " and a poll")
+			gap = fmt.Sprint(gap, " and its next read")
 		}
 		h.cfg.Log.Info("handed over", "election", name, "to", s.successor, "without_master", gap)
 	}

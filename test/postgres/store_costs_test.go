@@ -106,6 +106,12 @@ func TestStore_Speed(t *testing.T) {
 				if each := (link.Received.Load() - bytes) / max(1, link.Queries.Load()-queries); each > 2000 {
 					t.Errorf("beside a busy lock, an answer has %d bytes", each)
 				}
+				began = time.Now()
+				for _, j := range worker.Jobs() {
+					m.App().Say("withdraw %s", j.Election)
+				}
+				testenv.Check(t, g.db.AwaitSQL("select count(*) from veche where kind = 'key' and name like '%/%'", "0"))
+				limit("giving them up one by one", time.Since(began), time.Duration(n)*3*time.Millisecond)
 				worker.Leave()
 			}
 		})

@@ -5,6 +5,7 @@ package postgres
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -18,11 +19,15 @@ import (
 func (s *storm) faults() []func() {
 	return []func(){
 		s.kill, s.pause, s.cut, s.restart, s.failOver(false), s.failOver(true), s.restore, s.shiftDate, s.shiftDate,
-		s.delay("select 'value'"), s.delay("select 'key'"), s.delay("delete from veche where kind = 'key'"),
-		s.delay("update veche set dated"), s.delay("insert into veche as h"),
+		s.delay("select 'value'"), s.delay("_enter_", "select 'key'"),
+		s.delay("_remove_", "delete from veche where kind = 'key'"),
+		s.delay("update veche set dated"), s.delay("_turn_", "insert into veche as h"),
 		s.slowLink(stormTTL/8, stormTTL/3), s.slowLink(stormTTL/3, stormTTL), s.busyPool,
 	}
 }
+
+// quietFaults returns those that neither end is told of.
+func (s *storm) quietFaults() []func() { return []func(){s.drop, s.loseHints, s.freezeHints} }
 
 func pick[T any](s *storm, all ...T) T { return all[s.IntN(len(all))] }
 
@@ -69,12 +74,55 @@ func (s *storm) cut() {
 	s.ailing[m] = func() { s.links[m].Cut(false) }
 }
 
-// delay takes a request away, so that the steward repeats it or gives up, and delivers it later.
-func (s *storm) delay(part string) func() {
+// drop makes the connection of a member lose everything.
+func (s *storm) drop() {
+	m := s.victim()
+	s.Notef("the connection of %s is dropped", m)
+	s.links[m].Drop()
+}
+
+// loseHints makes all links lose hints, until one has. One of them goes on with that.
+func (s *storm) loseHints() {
+	s.mendAll() // a pooler gets none
+	m := s.victim()
+	s.Notef("hints are lost")
+	for _, link := range s.links {
+		link.Deaf.Store(true)
+	}
+	s.Until("a hint is lost", func() bool {
+		s.work(time.Millisecond)
+		for _, link := range s.links {
+			s.occurred["lost hints"] += int(link.Unheard.Swap(0))
+		}
+		return s.occurred["lost hints"] > 0
+	})
+	for other, link := range s.links {
+		link.Deaf.Store(other == m)
+	}
+	s.ailing[m] = func() { s.links[m].Deaf.Store(false) }
+}
+
+// freezeHints lets a commit of the application hold the lock of all notifications, until a hint has failed for that.
+func (s *storm) freezeHints() {
+	s.mendAll() // a pooler sends none
+	s.Notef("a commit with NOTIFY is frozen")
+	thaw, err := s.db.FreezeNotifications()
+	testenv.Check(s, err)
+	defer func() { testenv.Check(s, thaw()) }()
+	s.Until("a hint is refused", func() bool {
+		s.work(stormTTL / 4)
+		return strings.Contains(s.db.Log(), "; notify veche_")
+	})
+	s.occurred["refused hints"]++
+}
+
+// delay takes a request away, so that the steward repeats it or gives up, and delivers it later. The parts
+// are in the name of a prepared statement, or in the text of another.
+func (s *storm) delay(parts ...string) func() {
 	return func() {
 		m := s.victim()
-		s.Notef("a request of %s with %q will be late", m, part)
-		trap := s.links[m].Catch(part)
+		s.Notef("a request of %s with %q will be late", m, parts)
+		trap := s.links[m].Catch(parts...)
 		s.work(stormTTL / 4)
 		m.App().Say("withdraw job\ncampaign job")
 		s.ailing[m] = func() {
@@ -117,7 +165,8 @@ func isRenewal(query string) bool { return strings.Contains(query, "returning le
 
 // isShared reports whether a query has a renewal, and begins like a read or like another write.
 func isShared(query string) bool {
-	return isRenewal(query) && (strings.Contains(query, "lock table") || strings.Contains(query, "into veche as h"))
+	return isRenewal(query) && slices.ContainsFunc([]string{"lock table", "into veche as h", "_turn_"},
+		func(part string) bool { return strings.Contains(query, part) })
 }
 
 // busyPool leads all members through a pool of one connection, which the application keeps busy.

@@ -19,6 +19,7 @@ import (
 
 var storeDecks = flag.Int("store-decks", 2, "how often TestStore_KeepsItsPromises deals all its faults")
 
+// stormTTL is that of the full decks, and the unit of all faults.
 const stormTTL = 4 * time.Second
 
 // notePuts has the server log each put when it commits.
@@ -35,6 +36,7 @@ var stormElections = []string{"job", "lock"}
 type storm struct {
 	*team
 	*rand.Rand
+	ttl     time.Duration
 	links   map[*testbed.Member]*pgserver.Link
 	workers map[*testbed.Member][]*testbed.Worker
 	servers []*pgserver.Server
@@ -45,31 +47,43 @@ type storm struct {
 }
 
 // Goal: terms never overlap, tokens never fall, no put lands after the next master has begun, and every election has
-// a master within three TTLs of the last fault.
-// Method: each deck has all faults in a random order, and a round plays a few of them together.
+// a master within three TTLs of the last fault, but no less than 12 s and no more than a minute.
+// Method: each deck has all faults in a random order, and a round plays a few of them together. Each is followed by
+// one with a TTL from 2 s to 10 minutes, which has only the faults that no lease has to run out for.
 func TestStore_KeepsItsPromises(t *testing.T) {
 	seed := testenv.Seed(t)
 	for deck := range *storeDecks {
 		t.Run(fmt.Sprint(deck), func(t *testing.T) {
-			s := newStorm(t, rand.New(rand.NewPCG(seed, uint64(deck))))
-			faults := s.faults()
-			s.Shuffle(len(faults), func(i, j int) { faults[i], faults[j] = faults[j], faults[i] })
-			for round := range slices.Chunk(faults, 2+s.IntN(3)) {
-				for _, fault := range round {
-					fault()
-					s.work(time.Duration(s.Float64() * s.Float64() * float64(2*stormTTL)))
-				}
-				s.mendAll()
-				s.mustRecover()
-			}
+			s := newStorm(t, rand.New(rand.NewPCG(seed, uint64(deck))), stormTTL)
+			s.play(append(s.faults(), s.quietFaults()...))
+			s.audit("losses", "late requests", "shared renewals", "transactions of the application")
+		})
+		t.Run(fmt.Sprint(deck, " with another TTL"), func(t *testing.T) {
+			r := rand.New(rand.NewPCG(seed, ^uint64(deck)))
+			ttls := []time.Duration{2 * time.Second, 15 * time.Second, 40 * time.Second, 150 * time.Second, 10 * time.Minute}
+			s := newStorm(t, r, ttls[(seed+3*uint64(deck))%uint64(len(ttls))])
+			s.play(append(s.quietFaults(), s.restart, s.drop))
 			s.audit()
 		})
 	}
 }
 
-func newStorm(t *testing.T, r *rand.Rand) *storm {
+// play deals a deck.
+func (s *storm) play(faults []func()) {
+	s.Shuffle(len(faults), func(i, j int) { faults[i], faults[j] = faults[j], faults[i] })
+	for round := range slices.Chunk(faults, 2+s.IntN(3)) {
+		for _, fault := range round {
+			fault()
+			s.work(time.Duration(s.Float64() * s.Float64() * float64(2*stormTTL)))
+		}
+		s.mendAll()
+		s.mustRecover()
+	}
+}
+
+func newStorm(t *testing.T, r *rand.Rand, ttl time.Duration) *storm {
 	s := &storm{
-		team: newStoreTeam(t), Rand: r, links: map[*testbed.Member]*pgserver.Link{}, occurred: map[string]int{},
+		team: newStoreTeam(t), Rand: r, ttl: ttl, links: map[*testbed.Member]*pgserver.Link{}, occurred: map[string]int{},
 		workers: map[*testbed.Member][]*testbed.Worker{}, ailing: map[*testbed.Member]func(){},
 	}
 	s.servers = append(s.servers, s.db)
@@ -88,7 +102,7 @@ func newStorm(t *testing.T, r *rand.Rand) *storm {
 
 func (s *storm) boot(m *testbed.Member) {
 	s.work(time.Until(s.blind))
-	s.workers[m] = append(s.workers[m], m.Elect("--ttl="+stormTTL.String()).Work(stormElections...))
+	s.workers[m] = append(s.workers[m], m.Elect("--ttl="+s.ttl.String()).Work(stormElections...))
 }
 
 // master returns the member whose job runs in an election, or nil.
@@ -118,21 +132,21 @@ func (s *storm) work(d time.Duration) {
 
 // mustRecover waits until the job runs, and each member has had the lock again. No dead key is in the way then.
 func (s *storm) mustRecover() {
-	since := time.Now()
+	since, limit := time.Now(), min(3*max(s.ttl, stormTTL), time.Minute) // a minute covers two silences
 	lacksLock := func(m *testbed.Member) bool {
 		return !slices.ContainsFunc(s.workers[m][len(s.workers[m])-1].Jobs(), func(j testbed.Job) bool {
 			return j.Election == "lock" && j.Began.After(since)
 		})
 	}
 	for m, _ := s.master("job"); m == nil || slices.ContainsFunc(s.Members, lacksLock); m, _ = s.master("job") {
-		if s.work(time.Millisecond); time.Since(since) > 3*stormTTL {
-			s.Fatal("a candidate still waits three TTLs after the last fault")
+		if s.work(time.Millisecond); time.Since(since) > limit {
+			s.Fatalf("a candidate still waits %v after the last fault", limit)
 		}
 	}
 }
 
-// audit checks all terms and puts.
-func (s *storm) audit() {
+// audit checks all terms and puts, and that some further things have occurred.
+func (s *storm) audit(occurred ...string) {
 	var jobs []testbed.Job
 	for _, workers := range s.workers {
 		for _, w := range workers {
@@ -161,10 +175,8 @@ func (s *storm) audit() {
 	for _, m := range s.Members {
 		s.occurred["losses"] += len(regexp.MustCompile("may have lost commits").FindAllString(m.Logs(), -1))
 	}
-	s.Logf("%d terms, %v", len(jobs), s.occurred)
-	for _, what := range []string{
-		"puts", "losses", "late requests", "shared renewals", "transactions of the application",
-	} {
+	s.Logf("TTL %v: %d terms, %v", s.ttl, len(jobs), s.occurred)
+	for _, what := range append(occurred, "puts", "lost hints", "refused hints") {
 		if s.occurred[what] == 0 {
 			s.Errorf("there were no %s", what)
 		}

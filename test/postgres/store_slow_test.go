@@ -161,3 +161,71 @@ func TestStore_StopsResigningAtASecondSignal(t *testing.T) {
 		t.Error("the steward has waited until its lease has ended")
 	}
 }
+
+// startPair returns a master, and the links of that and of its standby. They have the TTL for a provider's pooler.
+func (g *team) startPair() (master term, links []*pgserver.Link) {
+	for i := range 2 {
+		links = append(links, pgserver.LinkTo(g.TB, g.db.Addr()))
+		g.elect(g.add(fmt.Sprint("m", i)), "--store", links[i].URL(), "--ttl=40s")
+		g.awaitKeys(i + 1)
+	}
+	g.Members[1].MustLog("waiting")
+	return g.masterAfter(term{}), links
+}
+
+// Goal: a master that is stopped while it waits on a connection that was silently dropped still resigns.
+func TestStore_ResignsAfterADroppedConnection(t *testing.T) {
+	g := newStoreTeam(t)
+	master, links := g.startPair()
+	links[0].Drop()
+	g.Pass(4 * time.Second) // a poll is overdue, and has not run out of time
+	g.signalAll(master.member, syscall.SIGTERM)
+	if line := g.masterAfter(master).member.MustLog("took over"); !strings.Contains(line, "stopped by SIGTERM") {
+		t.Errorf("the next master logs %s", line)
+	}
+}
+
+// Goal: a standby gives up a connection that was silently dropped after 6 s, and not after two fifths of its TTL.
+func TestStore_StandbyLeavesADroppedConnection(t *testing.T) {
+	g := newStoreTeam(t)
+	master, links := g.startPair()
+	links[1].Drop()
+	g.signalAll(master.member, syscall.SIGTERM)
+	_, rest, _ := strings.Cut(g.masterAfter(master).member.MustLog("the store fails"), " for=")
+	if waited, err := time.ParseDuration(strings.Fields(rest)[0]); err != nil || waited >= 16*time.Second {
+		t.Errorf("the standby has waited for %s", rest)
+	}
+}
+
+// Goal: a term outlasts five stale connections of a pooler. Method: the link drops that many, one after the other.
+func TestStore_OutlastsStaleConnections(t *testing.T) {
+	g := newStoreTeam(t)
+	master, links := g.startPair()
+	l := &lone{link: links[0], lasts: master.runs}
+	l.strike(1, func(query int64) {
+		if query < 5 {
+			l.link.Drop()
+		}
+	})
+	g.mustOutlast([]*lone{l}, 3)
+}
+
+// Goal: at a delay of a twelfth of the TTL, a put waits for at most three other requests.
+func TestStore_PutsAtAModerateDelay(t *testing.T) {
+	g := newStoreTeam(t)
+	link := pgserver.LinkTo(t, g.db.Addr())
+	app := g.add("app").Elect("--store", link.URL())
+	token := app.Work("job").NextToken()
+	l := &lone{link: link, lasts: app.Member().Runs}
+	l.strike(0, func(int64) { <-time.After(1200 * time.Millisecond) })
+	g.mustOutlast([]*lone{l}, 2)
+	const puts = 5
+	before := link.Queries.Load()
+	for n := range int64(puts) {
+		app.Say("put %d job %d k v", n, token)
+		testenv.Check(t, g.db.AwaitSQL("select max(version) from veche where kind = 'value'", fmt.Sprint(n+1)))
+	}
+	if requests := link.Queries.Load() - before; requests > 4*puts {
+		t.Errorf("%d puts have taken %d requests", puts, requests)
+	}
+}

@@ -5,6 +5,8 @@ package pgserver
 import (
 	"errors"
 	"fmt"
+	"strconv"
+	"syscall"
 	"time"
 )
 
@@ -18,6 +20,35 @@ func (s *Server) ShiftDate(by time.Duration) error {
 			as $$ select true_timestamp() + interval '%d milliseconds' $$;
 		commit`, by.Milliseconds()))
 	return err
+}
+
+// FreezeNotifications stops a process of the server within a commit with NOTIFY. It then holds a lock that all other
+// such commits need. The server cannot stop until thaw is called.
+func (s *Server) FreezeNotifications() (thaw func() error, err error) {
+	const waiting = "from pg_stat_activity where wait_event = 'SyncRep' and query like '%notify frozen%'"
+	standbys, err := s.SQL("show synchronous_standby_names")
+	await := func(names string) error {
+		_, err := s.SQL("alter system set synchronous_standby_names = '" + names + "'; select pg_reload_conf()")
+		return errors.Join(err, s.AwaitSQL("show synchronous_standby_names", names))
+	}
+	if err = errors.Join(err, await("absent")); err != nil {
+		return nil, err
+	}
+	committed := make(chan error, 1)
+	go func() { // a commit waits only once the checkpointer has read the setting too
+		_, err := s.SQL(`checkpoint; begin; select pg_logical_emit_message(true, '', '') \; notify frozen \; commit`)
+		committed <- err
+	}()
+	if err := s.AwaitSQL("select count(*) "+waiting, "1"); err != nil {
+		return nil, err
+	}
+	text, _ := s.SQL("select pid " + waiting) // a failure leaves no number
+	pid, err := strconv.Atoi(text)
+	if err != nil {
+		return nil, err
+	}
+	thaw = func() error { return errors.Join(syscall.Kill(pid, syscall.SIGCONT), <-committed) }
+	return thaw, errors.Join(syscall.Kill(pid, syscall.SIGSTOP), await(standbys))
 }
 
 // onlyFIPS makes OpenSSL 3 refuse every hash, since it has no provider for FIPS. Random numbers still work.

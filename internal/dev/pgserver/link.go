@@ -5,8 +5,10 @@ package pgserver
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"io"
 	"net"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -23,6 +25,9 @@ type Link struct {
 	Queries, Received atomic.Int64
 	// Rate limits the answers, in bytes a second. A query above Largest bytes ends its connection. 0 is no limit.
 	Rate, Largest atomic.Int64
+	// Deaf makes the link lose the notifications that reach an idle client, and Unheard counts those.
+	Deaf    atomic.Bool
+	Unheard atomic.Int64
 
 	port   net.Listener
 	ctx    context.Context
@@ -39,8 +44,12 @@ type Trap struct {
 	// Sprung is closed when the query is caught.
 	Sprung chan struct{}
 
-	part            []byte
+	parts           []string
 	freed, answered chan struct{}
+}
+
+func (t *Trap) fits(query []byte) bool {
+	return slices.ContainsFunc(t.parts, func(part string) bool { return bytes.Contains(query, []byte(part)) })
 }
 
 // LinkTo returns a link to an address, which lasts as long as the test.
@@ -73,9 +82,9 @@ func (l *Link) Drop() { l.drops.Add(1) }
 // Tap has f called with each query, which passes on when f returns. Several connections may call it at once.
 func (l *Link) Tap(f func(query string)) { l.tap.Store(&f) }
 
-// Catch sets a trap for the next query that contains a text.
-func (l *Link) Catch(part string) *Trap {
-	t := &Trap{make(chan struct{}), []byte(part), make(chan struct{}), make(chan struct{})}
+// Catch sets a trap for the next query that contains one of some texts.
+func (l *Link) Catch(parts ...string) *Trap {
+	t := &Trap{make(chan struct{}), parts, make(chan struct{}), make(chan struct{})}
 	l.trap.Store(t)
 	return t
 }
@@ -123,7 +132,7 @@ func (l *Link) serve(client net.Conn) {
 			return false
 		}
 		t := l.trap.Load()
-		if t == nil || !bytes.Contains(b, t.part) || !l.trap.CompareAndSwap(t, nil) {
+		if t == nil || !t.fits(b) || !l.trap.CompareAndSwap(t, nil) {
 			return true
 		}
 		defer close(t.answered)
@@ -148,6 +157,10 @@ func (l *Link) pass(from, to net.Conn, allows func([]byte) bool) {
 			time.Sleep(10 * time.Millisecond)
 		}
 		if err == nil && l.drops.Load() != drops {
+			continue
+		}
+		if l.Deaf.Load() && n > 5 && buffer[0] == 'A' && int(binary.BigEndian.Uint32(buffer[1:])) == n-1 {
+			l.Unheard.Add(1)
 			continue
 		}
 		if err != nil || !allows(buffer[:n]) {

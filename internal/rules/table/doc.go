@@ -11,7 +11,7 @@
 //	13.5 s  the term of a has ended
 //	15 s    a poll of b finds the lease overdue; b deletes it with its keys, and is the oldest candidate
 //
-// A Calendar decides when a lease is overdue, and a History notices lost commits. A Pace times the polls, an Absence
-// the creation of the table, and a Move the end of a cluster with a witness. A Patience and a Precedence deal with a
-// slow database. docs/design/store.md has all rules.
+// A Calendar decides when a lease is overdue, and a History notices lost commits. A Waiter chooses between hints and
+// polls, and Extras says when hints can be sent. An Absence times the creation of the table, and a Move the end of a
+// cluster with a witness. A Patience and a Precedence deal with a slow database. docs/design/store.md has all rules.
 package table

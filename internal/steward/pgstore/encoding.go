@@ -15,16 +15,24 @@ import (
 // text is a parameter of that type of SQL. A plain string is one of the type bytea.
 type text string
 
-// bind writes up to nine parameters into a statement, since the simple protocol has none. They consist of digits
-// there, so no setting of the server can give them another meaning.
-func bind(sql string, params ...any) string {
+// A statement is SQL with up to nine parameters.
+type statement struct {
+	sql    string
+	params []any
+}
+
+func bind(sql string, params ...any) statement { return statement{sql, params} }
+
+// String writes the parameters into the text, since the simple protocol has none. They consist of digits there, so no
+// setting of the server can give them another meaning.
+func (s statement) String() string {
 	var b strings.Builder
-	for {
+	for sql := s.sql; ; {
 		before, after, found := strings.Cut(sql, "$")
 		if b.WriteString(before); !found {
 			return b.String()
 		}
-		b.WriteString(literal(params[after[0]-'1']))
+		b.WriteString(literal(s.params[after[0]-'1']))
 		sql = after[1:]
 	}
 }

@@ -64,11 +64,11 @@ const (
 func (c *Client) guardsWitness() bool { return c.cfg.Witness != "" && c.hasWitness.Load() }
 
 // holdWitness returns the statements that follow the one of a grant or a renewal.
-func (c *Client) holdWitness(lease int64, version string) []string {
+func (c *Client) holdWitness(lease int64, version string) []statement {
 	if !c.guardsWitness() {
 		return nil
 	}
-	return []string{bind(sqlHold, lease, text(c.cfg.Witness), text(version)), bind(sqlTaken, nil, text(c.cfg.Witness))}
+	return []statement{bind(sqlHold, lease, text(c.cfg.Witness), text(version)), bind(sqlTaken, nil, text(c.cfg.Witness))}
 }
 
 // witnessIn reads the answer to such a request.
@@ -84,11 +84,11 @@ func (c *Client) witnessIn(a answer) hold {
 }
 
 // closeWitness returns the statements that follow those of a revocation.
-func (c *Client) closeWitness() []string {
+func (c *Client) closeWitness() []statement {
 	if !c.guardsWitness() {
 		return nil
 	}
-	return []string{bind(sqlClose, nil, text(c.cfg.Witness))}
+	return []statement{bind(sqlClose, nil, text(c.cfg.Witness))}
 }
 
 // outwaitWitness returns the row once it may be taken. If there is none, it returns the zero value.
@@ -112,11 +112,11 @@ func (c *Client) outwaitWitness(ctx context.Context) (witnessRow, error) {
 
 // readWitnesses returns the row with a name. Without a name, it makes one attempt to read all rows.
 func (c *Client) readWitnesses(ctx context.Context, name string) (map[string]witnessRow, error) {
-	a, err := c.call(ctx, request{kind: read, optional: name == "", statements: func() []string {
+	a, err := c.call(ctx, request{kind: read, optional: name == "", statements: func() []statement {
 		if !c.hasWitness.Load() {
 			return nil
 		}
-		return []string{bind(sqlWitnesses, nil, text(name))}
+		return []statement{bind(sqlWitnesses, nil, text(name))}
 	}})
 	if err != nil || !a.hasWitness {
 		return nil, err

@@ -30,7 +30,7 @@ func (c *Client) DeleteRange(ctx context.Context, r Range) (Listing, error) {
 }
 
 // count counts a range, and then runs a statement that may return entries.
-func (c *Client) count(ctx context.Context, k kind, r Range, then string) (Listing, error) {
+func (c *Client) count(ctx context.Context, k kind, r Range, then statement) (Listing, error) {
 	statements := fixed(bind(sqlCount, r.From, r.To, nameMax), then)
 	a, err := c.call(ctx, request{kind: k, once: true, bulky: true, statements: statements})
 	if err != nil {

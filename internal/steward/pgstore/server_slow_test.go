@@ -160,3 +160,40 @@ func TestRenewal_IsFollowedByAPoll(t *testing.T) {
 		t.Error("no poll is due")
 	}
 }
+
+// Goal: at a moderate delay, a renewal takes a small request along, and none that may be long on its way.
+func TestRenewal_SharesAtAModerateDelay(t *testing.T) {
+	u := newServer(t).leased(func(c *Config) { c.TTL = time.Minute })
+	for _, c := range []struct {
+		other  request
+		shares bool
+	}{
+		{request{kind: write, statements: fixed(bind(sqlDelete, "k"))}, true},
+		{request{kind: write, statements: fixed(bind(sqlDelete, strings.Repeat("k", smallMax)))}, false},
+		{request{kind: read, bulky: true, statements: fixed()}, false},
+	} {
+		s := newSender(&Client{cfg: u.cfg, ctx: u.ctx, renewals: make(chan *attempt, 1), ordinary: make(chan *attempt, 1)})
+		s.precedence.Renewed(election.Time(time.Minute/20), true)
+		other := &attempt{request: c.other, sql: c.other.statements()}
+		s.renewals <- &attempt{}
+		s.ordinary <- other
+		first := s.next()
+		if shares := len(first) == 2; shares != c.shares || !shares && s.next()[0] != other {
+			t.Errorf("the renewal shares a transaction: %v, want %v, or the other request is lost", shares, c.shares)
+		}
+	}
+}
+
+// Goal: the resignation of a steward that stops gets a new connection, long before the old one counts as dead.
+func TestResignation_LeavesADroppedConnection(t *testing.T) {
+	s := newServer(t)
+	u := s.leased()
+	key := u.enter("job")
+	u.link.Drop()
+	key.Last = true
+	u.remove(key)
+	s.expect(countKeys, "0")
+	if log := u.log.String(); strings.Contains(log, "no answer in time") {
+		t.Errorf("the client has waited for the silence:\n%s", log)
+	}
+}

@@ -16,6 +16,7 @@ const (
 	protocolViolation      = "08P01"
 	invalidText            = "22P02"
 	readOnlyTransaction    = "25006"
+	invalidStatementName   = "26000"
 	invalidAuthorization   = "28000"
 	invalidPassword        = "28P01"
 	invalidCatalogName     = "3D000"
