@@ -29,7 +29,7 @@ func TestWitness_IsTakenOnlyAsItWasRead(t *testing.T) {
 		t.Errorf("the row is %+v, and after a restore %+v", written, restored)
 	}
 	for _, try := range []struct{ version, epoch string }{{written.version, "9"}, {restored.version, "1"}} {
-		s.sql(bind(sqlHold, u.id, text("job"), text(try.version)))
+		s.sql(bind(sqlHold, u.id, text("job"), text(try.version)).String())
 		s.expect("select record->>'epoch' from veche_witness", try.epoch)
 	}
 }
