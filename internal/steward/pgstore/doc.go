@@ -7,4 +7,5 @@
 // It must never put a user's text into a statement unencoded, or repeat a put that may have taken effect.
 //
 // Start reading with sql.go. sender.go makes an attempt, and call.go repeats it. poll.go stands in for watches.
+// hints.go, entries.go and prepared.go only save time.
 package pgstore
