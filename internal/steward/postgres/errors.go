@@ -13,6 +13,7 @@ import (
 // The values of SQLSTATE.
 const (
 	uniqueViolation        = "23505"
+	featureNotSupported    = "0A000"
 	protocolViolation      = "08P01"
 	invalidText            = "22P02"
 	readOnlyTransaction    = "25006"
