@@ -229,6 +229,13 @@ func (h *history) leaseLost(why election.Reason) {
 	h.cfg.Log.Warn("lost the lease, and with it the place in all queues", "why", h.explain(why))
 }
 
+// gaveUp warns that a steward exits before the store has answered its resignation.
+func (h *history) gaveUp() {
+	if h.cfg.Store != nil && h.entered {
+		h.cfg.Log.Warn("exiting, although the store has not confirmed the resignation; the next master may wait for the TTL")
+	}
+}
+
 // standing returns why this steward is not the master, as far as it knows.
 func (h *history) standing(name string) string {
 	if s := h.queues[name]; s != nil && len(s.queue) > 0 && s.queue[0].Lease != h.lease.id {

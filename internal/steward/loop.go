@@ -62,6 +62,7 @@ type loop struct {
 	writes  bool // a last request of the job is under way, and has its own time limit
 	closed  bool
 	left    election.Time // when it was first closed without terms; 0 before
+	leaving time.Duration // for how long it tries to resign from a quick store; 0 until leaveMax has passed
 	err     error         // the first failure
 }
 
@@ -100,8 +101,12 @@ func (l *loop) run(ctx context.Context, j job, start func()) error {
 	for {
 		wake := l.step()
 		if l.closed && !l.rules.Leading() && !l.writes {
-			by := l.leaveDeadline()
-			if l.rules.Finished() || l.now() >= by {
+			now := l.now()
+			by := l.leaveDeadline(now)
+			if l.rules.Finished() {
+				return l.err
+			} else if now >= by {
+				l.history.gaveUp()
 				return l.err
 			}
 			wake = min(wake, by)
@@ -121,16 +126,26 @@ func (l *loop) run(ctx context.Context, j job, start func()) error {
 // leaveDeadline returns until when a steward whose jobs have ended tries to delete its keys.
 //
 // With a store, that request waits for its turn on the one connection, and without it the next master waits for a TTL.
-// So a slow store gets more time. That ends with the lease, which the rules give up once the keys are deleted.
-func (l *loop) leaveDeadline() election.Time {
+// So a slow store gets more time. So does one that has been silent without an error, since the connection may have been
+// dropped. That ends with the lease, which the rules give up once the keys are deleted.
+func (l *loop) leaveDeadline(now election.Time) election.Time {
 	if l.left == 0 {
-		l.left = l.now()
+		l.left = now
+		if store, is := l.client.(interface{ Hurry() }); is {
+			store.Hurry()
+		}
 	}
 	by := l.left + election.Time(leaveMax)
 	if l.cfg.Store == nil || l.hasty.Load() {
 		return by
 	}
-	return max(by, min(l.left+leaveTurns*l.history.roundTrip, l.left+election.Time(leaveSlowMax), l.rules.Sure()))
+	if l.leaving == 0 && now >= by {
+		if l.leaving = leaveMax; l.client != nil && l.client.Trouble() == "" {
+			l.leaving = leaveSilent
+		}
+	}
+	slow := min(leaveTurns*l.history.roundTrip, election.Time(leaveSlowMax))
+	return max(by, min(l.left+max(slow, election.Time(l.leaving)), l.rules.Sure()))
 }
 
 // step does what the rules decide, and returns when they are due again.

@@ -173,15 +173,20 @@ func (g *team) startPair() (master term, links []*pgserver.Link) {
 	return g.masterAfter(term{}), links
 }
 
-// Goal: a master that is stopped while it waits on a connection that was silently dropped still resigns.
+// Goal: a master that is stopped after its connection was silently dropped still resigns.
+// Method: the signal comes at once, or when a poll is overdue and has not run out of time.
 func TestStore_ResignsAfterADroppedConnection(t *testing.T) {
-	g := newStoreTeam(t)
-	master, links := g.startPair()
-	links[0].Drop()
-	g.Pass(4 * time.Second) // a poll is overdue, and has not run out of time
-	g.signalAll(master.member, syscall.SIGTERM)
-	if line := g.masterAfter(master).member.MustLog("took over"); !strings.Contains(line, "stopped by SIGTERM") {
-		t.Errorf("the next master logs %s", line)
+	for _, after := range []time.Duration{0, 4 * time.Second} {
+		t.Run(after.String(), func(t *testing.T) {
+			g := newStoreTeam(t)
+			master, links := g.startPair()
+			links[0].Drop()
+			g.Pass(after)
+			g.signalAll(master.member, syscall.SIGTERM)
+			if line := g.masterAfter(master).member.MustLog("took over"); !strings.Contains(line, "stopped by SIGTERM") {
+				t.Errorf("the next master logs %s", line)
+			}
+		})
 	}
 }
 

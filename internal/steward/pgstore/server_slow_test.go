@@ -190,7 +190,7 @@ func TestResignation_LeavesADroppedConnection(t *testing.T) {
 	u := s.leased()
 	key := u.enter("job")
 	u.link.Drop()
-	key.Last = true
+	u.Hurry()
 	u.remove(key)
 	s.expect(countKeys, "0")
 	if log := u.log.String(); strings.Contains(log, "no answer in time") {
