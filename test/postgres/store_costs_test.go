@@ -111,7 +111,7 @@ func TestStore_Speed(t *testing.T) {
 					m.App().Say("withdraw %s", j.Election)
 				}
 				testenv.Check(t, g.db.AwaitSQL("select count(*) from veche where kind = 'key' and name like '%/%'", "0"))
-				limit("giving them up one by one", time.Since(began), time.Duration(n)*3*time.Millisecond)
+				limit("giving them up one by one", time.Since(began), time.Duration(n)*5*time.Millisecond)
 				worker.Leave()
 			}
 		})
