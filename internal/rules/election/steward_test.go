@@ -233,13 +233,13 @@ func TestMargin_TellsWhyATermHasRunOut(t *testing.T) {
 
 // Goal: a job counts until it is done, even if its term is released, and is overdue once a promise has run out.
 func TestJobs_AreThoseThatMayRun(t *testing.T) {
-	s := &Steward{entries: []*entry{
+	s := &Steward{entries: agenda{list: []*entry{
 		{name: "waiting"},
 		{name: "unpromised", term: &term{token: 1}},
 		{name: "valid", term: &term{token: 2, bound: 11}},
 		{name: "late", term: &term{token: 3, bound: 10, released: true}},
 		{name: "done", term: &term{token: 4, bound: 10, done: true}},
-	}}
+	}}}
 	want := []Job{{"unpromised", 1, false}, {"valid", 2, false}, {"late", 3, true}}
 	if got := slices.Collect(s.Jobs(10)); !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
