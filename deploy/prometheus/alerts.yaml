@@ -158,32 +158,37 @@ groups:
       # A queue that has a candidate also has a master. Candidates that are all gone are remembered for a day.
       - alert: VecheNoMaster
         expr: |
-          count by (job, namespace) (last_over_time(veche_elect_terms[1d]))
-            unless sum by (job, namespace) (veche_elect_terms) > 0
-            unless sum by (job, namespace) (veche_elect_queued) > 0
+          (
+            min by (job, namespace, election) (veche_election_vacancies) > 0
+              or count by (job, namespace, election) (last_over_time(veche_election_vacancies[1d]))
+                unless count by (job, namespace, election) (veche_election_vacancies)
+          ) unless max by (job, namespace, election) (last_over_time(veche_election_finished[1d])) == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "No candidate of {{ $labels.job }} is the master, so its job does not run."
+          summary: "The election {{ $labels.election }} of {{ $labels.job }} has no master, so its job does not run."
           description: "The candidates' logs say why. See docs/operate/masters.md#there-is-no-master."
 
       # If each failure restarts the only candidate, its counter never rises, and only the timestamp changes.
+      # The last line is for processes that fail before their elections count as lasting.
       - alert: VecheMasterChanges
         expr: |
-          sum by (job, namespace) (increase(veche_elect_takeovers_total{reason=~"failed|died|lost|stalled|unfit|deleted"}[15m])) >= 3
-            or sum by (job, namespace) (changes(veche_elect_unplanned_takeover_timestamp_seconds[15m])) >= 2
+          sum by (job, namespace, election) (increase(veche_election_failures_total[15m])) >= 3
+            or sum by (job, namespace, election) (changes(veche_election_failure_timestamp_seconds[15m])) >= 2
+            or max by (job, namespace) (changes(veche_elect_unplanned_takeover_timestamp_seconds[15m])) >= 2
         labels: {severity: warning}
         annotations:
-          summary: "The master of {{ $labels.job }} has failed several times within 15 minutes."
-          description: "veche elections --history says why. See docs/operate/troubleshooting.md#the-master-changes-too-often."
+          summary: "The master of {{ or $labels.election `an election` }} in {{ $labels.job }} has failed several times within 15 minutes."
+          description: "veche elections --history says why. See docs/operate/masters.md#the-master-keeps-failing."
 
       - alert: VecheNoStandby
         expr: |
-          sum by (job, namespace) (veche_elect_queued - veche_elect_terms) <= 0
-            and sum by (job, namespace) (veche_elect_terms) > 0
-            and count by (job, namespace) (veche_elect_queued) > 1
+          sum by (job, namespace, election) (veche_election_standbys) == 0
+            and min by (job, namespace, election) (veche_election_vacancies) == 0
+            and count by (job, namespace, election) (veche_election_finished == 0) > 1
+            unless max by (job, namespace, election) (veche_election_finished) == 1
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "Further candidates of {{ $labels.job }} run, but none is in the queue, so none could take over."
+          summary: "Further candidates for {{ $labels.election }} of {{ $labels.job }} run, but none is in the queue, so none could take over."
           description: "Their logs say why. See docs/operate/masters.md#there-is-no-standby."

@@ -53,6 +53,9 @@ func (a *accession) read() (predecessor raft.NodeID, given bool) {
 // Reign implements steward.Leader.
 func (e *Embedded) Reign() election.Reign { return e.member.Load().reign() }
 
+// HasLeader reports whether the voter knows a leader.
+func (e *Embedded) HasLeader() bool { return e.member.Load().host.Brief().Leader != 0 }
+
 // StepAside implements steward.Leader.
 func (e *Embedded) StepAside(ctx context.Context, to uint64, ttl time.Duration) error {
 	return e.member.Load().stepAside(ctx, raft.NodeID(to), ttl)

@@ -1,6 +1,7 @@
 package steward
 
 import (
+	"cmp"
 	"sync"
 	"time"
 
@@ -18,7 +19,7 @@ func (l *loop) share(patience time.Duration, connected func(backend.Client)) {
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	defer c.Close()
-	l.post(func() { l.servers, l.readiness = p, p.Ready })
+	l.post(func() { l.servers, l.readiness, l.cfg.Value = p, p.Ready, cmp.Or(l.cfg.WorkerValue, l.cfg.Value) })
 	connected(c)
 	tasks.Go(func() { l.failUnlessEnded(l.ctx, c.Probe(l.ctx, l.cfg.TTL/2)) })
 	l.failUnlessEnded(l.ctx, voterError(p.Follow(l.ctx, func() error { return l.hold(&tasks) })))

@@ -102,6 +102,11 @@ func (h *history) postponed() string {
 
 func span(t election.Time) time.Duration { return time.Duration(t).Round(100 * time.Microsecond) }
 
+// note logs a line about the ordinary course of an election.
+func (h *history) note(text, name string, facts ...any) {
+	h.cfg.Log.Log(h.ctx, h.lasting.level(name), text, append([]any{"election", name}, facts...)...)
+}
+
 func (h *history) story(name string) *story {
 	if h.queues[name] == nil {
 		h.queues[name] = &story{}
@@ -135,7 +140,7 @@ func (h *history) seen(name string, queue []election.Candidate) {
 	}
 	if s.awaited != queue[0].Token {
 		s.awaited = queue[0].Token
-		h.cfg.Log.Info("waiting", "election", name, "master", queue[0].Value, "token", queue[0].Token, "ahead", place)
+		h.note("waiting", name, "master", queue[0].Value, "token", queue[0].Token, "ahead", place)
 	}
 	if ahead := queue[0].Lease; place == 1 && ahead != h.aheadLease {
 		h.aheadLease, h.aheadTTL = ahead, 0
@@ -163,7 +168,7 @@ func (h *history) notice(n election.Notice) {
 	case election.Measured:
 		h.measured(n.Margin)
 	case election.Yielding:
-		log.Info("giving way to a preferred candidate; the term stays valid while the job ends", "election", n.Election, "token", n.Token)
+		h.note("giving way to a preferred candidate; the term stays valid while the job ends", n.Election, "token", n.Token)
 	case election.LeaseLost:
 		h.leaseLost(n.Why)
 	case election.Postponed:
@@ -182,7 +187,9 @@ func (h *history) notice(n election.Notice) {
 				"next", s.queue[1].Value, "priority", election.RankOf(s.queue[1].Key).Priority, "within", time.Duration(election.YieldsPeriod))
 		}
 	case election.Overdue:
-		log.Warn("the job has not ended in time; its term is invalid", "election", n.Election, "token", n.Token)
+		if !h.lasting.repeatsOverdue(n.Election) {
+			log.Warn("the job has not ended in time; its term is invalid", "election", n.Election, "token", n.Token)
+		}
 	case election.Released:
 		s := h.story(n.Election)
 		if s.ended, s.successor = h.now(), ""; n.Why == election.Silent {
@@ -204,7 +211,7 @@ func (h *history) notice(n election.Notice) {
 			h.quietUntil = h.now() + election.Time(h.cfg.TTL)
 			log.Warn("term ended", facts...)
 		} else {
-			log.Info("term ended", facts...)
+			log.Log(h.ctx, h.lasting.level(n.Election), "term ended", facts...)
 		}
 	}
 }
@@ -269,6 +276,6 @@ func (h *history) removed(name string, token int64) {
 		if h.cfg.Store != nil {
 			gap = fmt.Sprint(gap, " and its next read")
 		}
-		h.cfg.Log.Info("handed over", "election", name, "to", s.successor, "without_master", gap)
+		h.note("handed over", name, "to", s.successor, "without_master", gap)
 	}
 }

@@ -49,7 +49,7 @@ func (h *history) settle(n election.Notice, s *story) (why string) {
 	} else {
 		s.ending, why = endings[ruled], h.explain(ruled)
 	}
-	if s.ending.Reason.Unplanned() {
+	if h.lasting.ended(n.Election, s.ending.Reason); s.ending.Reason.Unplanned() {
 		h.failure = failure{n.Election, s.ending.Reason}
 	}
 	// A steward that was frozen releases its term late. The job had no right to run beyond the lease.

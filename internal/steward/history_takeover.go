@@ -29,6 +29,7 @@ type takeOver struct {
 	gap      time.Duration      // since that key was deleted
 	ttl      time.Duration      // of its lease
 	outage   bool               // this steward has just lost its lease too
+	first    bool               // it is the first term of this steward
 	counted  bool               // in the metrics
 }
 
@@ -42,8 +43,8 @@ type failure struct {
 func (h *history) elected(n election.Notice, s *story) {
 	own, ended, ending := s.token, s.ended, s.ending
 	s.token, s.began, s.member, s.ending = n.Token, h.now(), false, chronicle.Note{}
-	h.cfg.Log.Info("elected", "election", n.Election, "token", n.Token)
-	t := takeOver{election: n.Election, token: n.Token, previous: s.previous, ttl: h.lease.granted}
+	h.note("elected", n.Election, "token", n.Token)
+	t := takeOver{election: n.Election, token: n.Token, previous: s.previous, ttl: h.lease.granted, first: h.terms == 0}
 	if t.previous.Lease == h.aheadLease && h.aheadTTL != 0 && h.aheadTTL != (t.ttl+time.Second-1).Truncate(time.Second) {
 		t.ttl = h.aheadTTL // in whole seconds, so this steward's own is the better guess if it agrees
 	}
@@ -52,7 +53,7 @@ func (h *history) elected(n election.Notice, s *story) {
 	case 0:
 		// A job that pauses after each crash finds the queue empty, and may fail again before it is looked up.
 		if t.counted = h.failure.election == n.Election; t.counted {
-			h.cfg.Metrics.tookOver(h.failure.why)
+			h.lasting.tookOver(n.Election, h.failure.why, false)
 		}
 		if h.terms <= warningsMax {
 			h.after(settledAfter, func() {
@@ -62,8 +63,8 @@ func (h *history) elected(n election.Notice, s *story) {
 			})
 		}
 	case own:
-		h.cfg.Metrics.tookOver(ending.Reason)
-		h.cfg.Log.Info("took over from its own earlier term", "election", n.Election, "without_master", span(s.began-ended))
+		h.lasting.tookOver(n.Election, ending.Reason, false)
+		h.note("took over from its own earlier term", n.Election, "without_master", span(s.began-ended))
 	default:
 		t.gap = span(s.began - s.vacant + h.roundTrip)
 		go h.inquire(t)
@@ -114,14 +115,14 @@ func (h *history) predecessor(t takeOver) (before chronicle.Term, vacant time.Du
 
 // tookOver counts and logs a take-over. One that was not planned is a warning, which every logger shows by default.
 func (h *history) tookOver(t takeOver, before chronicle.Term) {
-	if !t.counted {
-		h.cfg.Metrics.tookOver(before.Reason)
+	level, failed := h.lasting.level(t.election), before.Reason.Unplanned()
+	if !t.counted && !h.lasting.tookOver(t.election, before.Reason, t.first) && h.cfg.QuietLocks {
+		failed = false
 	}
-	level := slog.LevelInfo
 	if h.now() >= h.warningsAt+election.Time(h.cfg.TTL) {
 		h.warnings, h.warningsAt = 0, h.now()
 	}
-	if before.Reason.Unplanned() && h.warnings < warningsMax {
+	if failed && h.warnings < warningsMax {
 		level = slog.LevelWarn
 		h.warnings++
 	}

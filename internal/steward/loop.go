@@ -54,6 +54,7 @@ type loop struct {
 	knocks    slots
 	watches   map[backend.Subject]*watch
 	history   *history
+	lasting   *lasting
 
 	fit     bool          // by the health check
 	broken  bool          // the command has failed at every start so far
@@ -78,6 +79,7 @@ func newLoop(cfg Config, cmd *Command) *loop {
 		knocks: make(slots, requestsMax), watches: map[backend.Subject]*watch{},
 	}
 	l.history = &history{loop: l, queues: map[string]*story{}, released: map[string]release{}}
+	l.lasting = &lasting{loop: l, stays: map[string]*stay{}, sets: map[string]*failures{}}
 	l.setFit(cfg.Check == "")
 	return l
 }
@@ -87,6 +89,7 @@ func newLoop(cfg Config, cmd *Command) *loop {
 func (l *loop) run(ctx context.Context, j job, start func()) error {
 	ctx, stop := context.WithCancel(ctx)
 	l.ctx, l.job = ctx, j
+	l.cfg.Metrics.lasting.loop.Store(l)
 	l.cleanups.Go(l.connect)
 	l.cleanups.Go(l.watchCPULimit)
 	l.cleanups.Go(func() { l.cfg.Deploy.Keep(ctx) })

@@ -20,13 +20,14 @@ import (
 // scrapersMax is how many connections --listen-metrics serves at once, and scrapeMax how long each may be silent.
 const scrapersMax, scrapeMax = 64, time.Minute
 
-// Metrics are the figures of a steward's terms. They name no election, since --listen-metrics shows them to anyone.
+// Metrics are the figures of a steward's terms. They name no lock, since --listen-metrics shows them to anyone.
 type Metrics struct {
 	*prometheus.Registry
 	terms   prometheus.Gauge
 	ended   *prometheus.CounterVec
 	margins prometheus.Histogram
 	witness witnessMetrics
+	lasting electionMetrics
 
 	queued    prometheus.Gauge
 	takeOvers *prometheus.CounterVec
@@ -58,7 +59,7 @@ func NewMetrics(ttl time.Duration) *Metrics {
 		}, []string{"reason"}),
 		unplanned: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "veche_elect_unplanned_takeover_timestamp_seconds",
-			Help: "When this candidate has last taken over after a failure. It shows a change even if each failure restarts the process.",
+			Help: "When this candidate has last taken over after the failure of a process, in an election that is not lasting.",
 		}, nil),
 	}
 	setting := prometheus.NewGauge(prometheus.GaugeOpts{Name: "veche_elect_ttl_seconds", Help: "The TTL of this candidate."})
@@ -69,7 +70,7 @@ func NewMetrics(ttl time.Duration) *Metrics {
 	for _, why := range chronicle.Reasons() {
 		m.takeOvers.WithLabelValues(string(why))
 	}
-	m.MustRegister(m.terms, m.ended, m.margins, setting, &m.witness, m.queued, m.takeOvers, m.unplanned)
+	m.MustRegister(m.terms, m.ended, m.margins, setting, &m.witness, &m.lasting, m.queued, m.takeOvers, m.unplanned)
 	return m
 }
 
@@ -93,9 +94,7 @@ func (m *Metrics) tookOver(why chronicle.Reason) {
 	if !slices.Contains(chronicle.Reasons(), why) { // any client can write a record
 		why = chronicle.Unknown
 	}
-	if m.takeOvers.WithLabelValues(string(why)).Inc(); why.Unplanned() {
-		m.unplanned.WithLabelValues().SetToCurrentTime()
-	}
+	m.takeOvers.WithLabelValues(string(why)).Inc()
 }
 
 // serveMetrics serves the metrics until the loop ends. It waits for a port that is taken, as by another worker of the application.
@@ -115,8 +114,9 @@ func (l *loop) serveMetrics() {
 		l.failUnlessEnded(l.ctx, cli.Usagef("--listen-metrics: %v", err))
 		return
 	}
-	routes := http.NewServeMux()
-	routes.Handle("GET /metrics", promhttp.HandlerFor(l.cfg.Metrics, promhttp.HandlerOpts{}))
+	routes, voter := http.NewServeMux(), prometheus.NewRegistry()
+	voter.MustRegister(voterMetrics{l})
+	routes.Handle("GET /metrics", promhttp.HandlerFor(prometheus.Gatherers{l.cfg.Metrics, voter}, promhttp.HandlerOpts{}))
 	server := &http.Server{Handler: routes, ReadTimeout: scrapeMax, WriteTimeout: scrapeMax}
 	defer server.Close()
 	l.cleanups.Go(func() { _ = server.Serve(netutil.LimitListener(port, scrapersMax)) }) // it ends with Close

@@ -11,7 +11,7 @@ import (
 // witnessGauges are the figures of a candidate with a witness.
 var witnessGauges = []witnessGauge{
 	{"veche_witness_held", "1 if this candidate renews the witness for its cluster.",
-		func(r *api.WitnessReport) float64 { return map[bool]float64{true: 1}[r.Held] }},
+		func(r *api.WitnessReport) float64 { return bit(r.Held) }},
 	{"veche_witness_cover_seconds", "For how long the cluster may serve without a renewal, as this candidate knows.",
 		func(r *api.WitnessReport) float64 { return float64(r.Cover) / 1000 }},
 	{"veche_witness_timeout_seconds", "The timeout of the witness at this candidate.",

@@ -18,6 +18,16 @@ type attempt struct {
 	behind bool // another key was seen before its own
 }
 
+// try carries out the line of that name.
+func (s *stdio) try(m message) {
+	if s.cfg.Standby {
+		s.out.line("busy", m.n)
+		return
+	}
+	s.tries[m.election] = &attempt{n: m.n}
+	s.answerTry(m.election)
+}
+
 // answerTry tells the application if it would have to wait in a queue, and has asked for that.
 func (s *stdio) answerTry(name string) {
 	a := s.tries[name]

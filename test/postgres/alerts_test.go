@@ -61,13 +61,13 @@ func (g watchedTeam) stop(m *testbed.Member) {
 	_ = m.Exit() // it has the code of its job
 }
 
-// mustFireOnly waits for an alert, and checks that no other has ever fired. It waits in two steps, since an alert
-// may be pending for longer than the test bed's patience.
+// mustFireOnly waits for an alert about the election job, and checks that no other of candidates has ever fired.
+// It waits in two steps, since an alert may be pending for longer than the test bed's patience.
 func (g watchedTeam) mustFireOnly(alert string) {
 	g.Helper()
 	g.holds(fmt.Sprintf(`count_over_time(ALERTS{alertname=%q}[1h]) > 30 or ALERTS{alertstate="firing"}`, alert))
-	g.holds(fmt.Sprintf(`ALERTS{alertname=%q,alertstate="firing",job="app"}`, alert))
-	g.holds(fmt.Sprintf(`absent_over_time(ALERTS{alertname!=%q,alertstate="firing"}[1h])`, alert))
+	g.holds(fmt.Sprintf(`ALERTS{alertname=%q,alertstate="firing",job="app",election="job"}`, alert))
+	g.holds(fmt.Sprintf(`absent_over_time(ALERTS{alertname!~"%s|VecheNoLeader",alertstate="firing"}[1h])`, alert))
 }
 
 var incidents = map[string]func(watchedTeam){
@@ -142,7 +142,7 @@ func TestPrometheus_PagesForALoneCrashLoop(t *testing.T) {
 		began := time.Now().Unix()
 		g.start(m)
 		if master = g.masterAfter(master); n > 0 {
-			g.holds(fmt.Sprint("veche_elect_unplanned_takeover_timestamp_seconds > ", began))
+			g.holds(fmt.Sprint("veche_election_failure_timestamp_seconds > ", began))
 		}
 		if n == 3 {
 			break
@@ -151,4 +151,17 @@ func TestPrometheus_PagesForALoneCrashLoop(t *testing.T) {
 		m.Process().MustExit(128 + int(syscall.SIGKILL))
 	}
 	g.mustFireOnly("VecheMasterChanges")
+}
+
+// Goal: a voter that reaches no other one fires an alert while the job still runs. Method: it restarts with a secret.
+func TestPrometheus_PagesForAVoterWithAWrongSecret(t *testing.T) {
+	g := newWatchedTeam(t, false)
+	master := g.startAll()
+	wrong := g.Others(master.member)[0]
+	g.stop(wrong)
+	wrong.Env = []string{"VECHE_SECRET=9f3c71d0b85e42a6c1d7e09b34f8a265d04b7c19e6a3f582b0c94d17e8635fa2"}
+	g.start(wrong)
+	g.holds(`count_over_time(ALERTS{alertname="VecheNoLeader"}[1h]) > 15`)
+	g.holds(fmt.Sprintf(`ALERTS{alertname="VecheNoLeader",alertstate="firing",instance=%q}`, wrong.HTTPAddr()))
+	g.holds(`count(ALERTS{alertstate="firing"}) == 1`)
 }

@@ -22,6 +22,10 @@ const LossVariable = "VECHE_LOSS"
 // ReasonsVariable is set in the environment of a steward whose application knows the line reasons.
 const ReasonsVariable = "VECHE_REASONS"
 
+// LastingVariable is set in the environment of a steward whose application wants no log of its locks. It may send
+// the lines lasting and retired.
+const LastingVariable = "VECHE_LASTING"
+
 // CloseVariable is set in the environment of a steward whose application knows the line closable.
 const CloseVariable = "VECHE_CLOSE"
 

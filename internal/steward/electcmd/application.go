@@ -21,6 +21,7 @@ func (e *electCall) suitApplication(fs *pflag.FlagSet) {
 		e.TellDeploy, e.deployed = word != "", word == election.DeployPassed
 		e.TellKnown = e.getenv(election.KnownVariable) != "" && !e.local
 		e.TellLoss = e.getenv(election.LossVariable) != ""
+		e.QuietLocks = e.getenv(election.LastingVariable) != ""
 	}
 	switch yield := e.getenv(election.YieldVariable); {
 	case !e.stdio:
