@@ -3,7 +3,6 @@ package elect
 import (
 	"context"
 	"fmt"
-	"strconv"
 	"time"
 
 	"veche/internal/rules/election"
@@ -23,15 +22,6 @@ type TermRecord struct {
 	Detail string
 }
 
-// errNoAnswer means that the cluster has not told its history.
-const errNoAnswer UnreadyError = "the cluster has not answered"
-
-// An inquiry is a line history that waits for its answer.
-type inquiry struct {
-	terms  []TermRecord // set before answer gets nil
-	answer chan error
-}
-
 // History returns the present and the last terms of an election, newest first. With the name "", it returns
 // those of all elections. It waits for at most 10 seconds.
 //
@@ -41,55 +31,17 @@ func (s *Steward) History(ctx context.Context, name string) ([]TermRecord, error
 	if err := election.Check(name, ""); name != "" && err != nil {
 		return nil, fmt.Errorf("elect: %w", err)
 	}
-	q := &inquiry{answer: make(chan error, 1)}
-	if err := s.inquire(q, name); err != nil {
-		return nil, err
-	}
-	select {
-	case err := <-q.answer:
-		return q.terms, err
-	case <-time.After(historyMax):
-		return nil, errNoAnswer
-	case <-s.closing.Done():
-		return nil, ErrClosed
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
-}
-
-// inquire sends the line history. The steward's answer or its end removes the inquiry from the link.
-func (s *Steward) inquire(q *inquiry, name string) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	l := s.link
-	switch {
-	case s.closing.Err() != nil:
-		return ErrClosed
-	case l.lost:
-		return s.down
-	}
-	l.lastPut++
-	line := []string{"history", strconv.FormatInt(l.lastPut, 10)}
+	var args []string
 	if name != "" {
-		line = append(line, name)
+		args = append(args, name)
 	}
-	l.inquiries[line[1]] = q
-	l.send(line...)
-	return nil
-}
-
-// answerInquiry passes on the words of a line terms, or an error.
-func (l *link) answerInquiry(n string, words []string, err error) {
+	words, err := s.inquire(ctx, "history", args...)
 	const wordsPerTerm = 7
-	q := l.inquiries[n]
-	if q == nil {
-		return
-	}
+	var terms []TermRecord
 	for w := words; len(w) >= wordsPerTerm; w = w[wordsPerTerm:] {
-		q.terms = append(q.terms, TermRecord{w[0], w[1], uint64(number(w[2])), date(w[3]), date(w[4]), w[5], w[6]})
+		terms = append(terms, TermRecord{w[0], w[1], uint64(number(w[2])), date(w[3]), date(w[4]), w[5], w[6]})
 	}
-	q.answer <- err
-	delete(l.inquiries, n)
+	return terms, err
 }
 
 func date(unixMillis string) time.Time {

@@ -22,8 +22,8 @@ const (
 	restartMin, restartMax = 20 * time.Millisecond, 2 * time.Second
 	// readyMax bounds the wait in Ready. An answer may take one TTL, which is at most 10 s with a witness.
 	readyMax = 15 * time.Second
-	// historyMax bounds the wait in History.
-	historyMax = 10 * time.Second
+	// inquiryMax bounds the wait in Get and History.
+	inquiryMax = 10 * time.Second
 	// failingMin stewards in a row, none of which has lived for failingLife, are logged as an error, and
 	// again after failingRepeat. A single end is routine.
 	failingMin, failingLife, failingRepeat = 3, 5 * time.Minute, 30 * time.Second

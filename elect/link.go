@@ -31,7 +31,7 @@ type link struct {
 	puts    map[string]chan<- error // the unanswered puts and gets, by number
 	lastPut int64                   // also numbers the lines try and history
 
-	inquiries map[string]*inquiry // the unanswered lines history, by number
+	inquiries map[string]*inquiry // the unanswered lines of Get and History, by number
 
 	probes    map[string]chan<- error // the unanswered lines ready, by number
 	lastProbe int64
@@ -85,8 +85,12 @@ func (l *link) handle(verb string, args []string) {
 		l.refuseTry(args[2], StewardError(args[0]))
 	case verb == "got" && n == 1:
 		l.answer(args[0], errAbsent)
+		l.answerInquiry(args[0], nil, nil)
 	case verb == "got" && n >= 2:
 		l.answer(args[0], nil)
+		l.answerInquiry(args[0], args[1:2], nil)
+	case verb == "log" && n >= 2:
+		s.log(args[0], args[1], args[2:])
 	case verb == "joined" && n >= 2:
 		if e := s.entries[args[0]]; e != nil && e.verb == "join" {
 			wake(e.ready)
@@ -235,7 +239,7 @@ func (l *link) refused(verb, arg string, why error) {
 	if verb == "put" || verb == "get" {
 		l.answer(arg, why)
 	}
-	if verb == "history" {
+	if verb == "history" || verb == "get" {
 		l.answerInquiry(arg, nil, why)
 	}
 	s.refuseFeed(topic{verb, arg}, why)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"veche/internal/rules/election"
+	"veche/internal/sys/relay"
 )
 
 var (
@@ -38,9 +39,10 @@ func (e StewardError) Error() string { return string(e) }
 // Steward runs a steward, and replaces it if it ends or hangs. It serves any number of elections
 // with one lease, and is safe for concurrent use.
 type Steward struct {
-	cfg   *Config // a pointer, so that printing a Steward shows no password
-	clock clock
-	known string // the latest known line, for the next process; it belongs to the goroutine of run
+	cfg     *Config // a pointer, so that printing a Steward shows no password
+	clock   clock
+	relayed *slog.Logger // Config.Logger for the lines of the steward; it does not block
+	known   string       // the latest known line, for the next process; it belongs to the goroutine of run
 
 	deployBy atomic.Pointer[time.Time] // from when Deployed is true; nil until a process has answered
 
@@ -66,10 +68,8 @@ func Start(cfg Config) (*Steward, error) {
 		return nil, err
 	}
 	cfg.Logger = cmp.Or(cfg.Logger, slog.Default())
-	if cfg.Stderr == nil {
-		cfg.Stderr = os.Stderr
-	}
 	s := &Steward{cfg: &cfg, idle: make(chan struct{}), ended: make(chan struct{})}
+	s.relayed = relay.Logger(cfg.Logger)
 	s.entries, s.feeds = map[string]*entry{}, map[topic]*feed{}
 	s.waiting, s.taken = map[string][]*entry{}, make(chan struct{})
 	s.closing, s.close = context.WithCancel(context.Background())
@@ -168,6 +168,7 @@ func (s *Steward) closeIfIdle() {
 // supervise restarts the steward until Close is called. It returns early if the first start fails.
 func (s *Steward) supervise(program string, args []string, started chan<- error) {
 	defer close(s.ended)
+	defer relay.Flush(s.relayed, relay.FlushMax)
 	greeted := func() {
 		if started != nil {
 			started <- nil

@@ -66,23 +66,24 @@ class Programs(unittest.TestCase):
     def test_each_event_once(self) -> None:
         """Goal: a slow handler gets the last term's events, and standard error none. Method: try each end."""
         code = """
-logging.basicConfig(level=logging.INFO, stream=sys.stdout)
+logging.basicConfig(level=logging.DEBUG, stream=sys.stdout)
 logging.root.handlers[0].addFilter(lambda _: not time.sleep(0.05))
-steward = veche.Steward(local=True, name="a", ttl=600)
+steward = veche.Steward(local=True, name="a", ttl=600, args=["--log-level=debug"])
 with steward.lead("job"):
     """
         for end in "steward.close()", "pass\nsteward.close()":
             with self.subTest(end):
                 output, errors = run(code + end)
-                self.assertRegex(output, r"INFO:veche.steward:elected candidate=a election=job token=\d+\n")
+                self.assertRegex(output, r"DEBUG:veche.steward:elected candidate=a election=job token=\d+\n")
                 for event in "elected", "term ended":
                     self.assertEqual((output.count(event), errors.count(event)), (1, 0), output + errors)
 
     def test_log_format(self) -> None:
         """Goal: with --log-format, the log stays on standard error."""
         output, errors = run("""
-logging.basicConfig(level=logging.INFO, stream=sys.stdout)
-with veche.Steward(local=True, ttl=600, args=["--log-format=json"]) as steward, steward.lead("job"):
+logging.basicConfig(level=logging.DEBUG, stream=sys.stdout)
+args = ["--log-format=json", "--log-level=debug"]
+with veche.Steward(local=True, ttl=600, args=args) as steward, steward.lead("job"):
     pass""")
         self.assertEqual((output, errors.count('"msg":"elected"')), ("", 1))
 
@@ -90,7 +91,7 @@ with veche.Steward(local=True, ttl=600, args=["--log-format=json"]) as steward, 
 @contextlib.contextmanager
 def handling(handle: Callable[[logging.LogRecord], object]) -> Iterator[None]:
     logger, handler = logging.getLogger("veche"), mock.Mock(level=0, handle=handle)
-    logger.setLevel(logging.INFO)
+    logger.setLevel(logging.DEBUG)
     logger.addHandler(handler)
     try:
         with mock.patch("veche._supervisor.FLUSH_MAX", HANG):
@@ -105,7 +106,8 @@ class Handlers(unittest.TestCase):
         """Goal: a blocked handler stops neither terms nor a restart, and what it misses is counted."""
         records, resume = [], threading.Event()
         blocked = handling(lambda record: (resume.wait(), records.append(record)))
-        with blocked, mock.patch("veche._log._QUEUE_MAX", 20), veche.Steward(local=True, ttl=600) as steward:
+        short_queue, args = mock.patch("veche._log._QUEUE_MAX", 20), ["--log-level=debug"]
+        with blocked, short_queue, veche.Steward(local=True, ttl=600, args=args) as steward:
             try:
                 steward._state.link.process.kill()
                 tokens = [take(steward.lead("job", timeout=HANG)) for _ in range(50)]

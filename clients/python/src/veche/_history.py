@@ -6,9 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import datetime, timedelta, timezone
 
-from . import _line
-from ._errors import OutcomeUnknown
-from ._link import Request
+from . import _inquiry, _line
 from ._signal import Signal
 from ._state import State
 
@@ -47,23 +45,8 @@ def asking(state: State, name: str | None) -> tuple[Signal, Callable[[], list[Te
     """Return a poll function that asks for the terms as soon as a steward runs, and its signal."""
     if name is not None:
         _line.check("the name", name, 1, _line.NAME_MAX)
-    request: Request | None = None
-
-    def poll() -> list[str] | None:
-        nonlocal request
-        state.check_open()
-        if not request and state.link and not state.link.lost:
-            request = state.link.history(name)
-            request.changed = state.inquiries
-        if not request or not request.answered:
-            return None
-        if isinstance(request.error, OutcomeUnknown):
-            raise TimeoutError(str(request.error))
-        if request.error:
-            raise request.error
-        return request.words
-
-    return state.inquiries, lambda: None if (words := state.call(poll)) is None else _records(words)
+    poll = _inquiry.asking(state, lambda link: link.history(name))
+    return state.inquiries, lambda: None if (words := poll()) is None else _records(words)
 
 
 def _records(words: list[str]) -> list[TermRecord]:

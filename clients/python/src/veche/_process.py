@@ -24,6 +24,7 @@ _FEATURES = {
     "VECHE_YIELD": "1",
     "VECHE_CLOSE": "1",
     "VECHE_REASONS": "1",
+    "VECHE_LASTING": "1",
     "VECHE_LOG": "lines",
 }
 

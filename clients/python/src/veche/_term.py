@@ -100,21 +100,48 @@ class Term:
         Raises OutcomeUnknown if the steward ends, or the service does not answer. It does so in time
         for the job to leave its block before kill_overdue would end this process.
         """
-        put = self._send(key, value)
-        while not put.changed.wait_for(_outcome(put), self._patience()):
-            self._give_up_if_late()
+        self._wait(self._send(key, value))
 
     async def aput(self, key: str, value: str) -> None:
         """Like put, without blocking the event loop."""
-        put = self._send(key, value)
+        await self._wait_async(self._send(key, value))
+
+    def get(self, key: str) -> str | None:
+        """Return the present value of a key, or None. It sees all that earlier masters have put.
+
+        Raises Deposed after the block, and otherwise fails as put does.
+        """
+        return next(iter(self._wait(self._ask(key)).words), None)
+
+    async def aget(self, key: str) -> str | None:
+        """Like get, without blocking the event loop."""
+        return next(iter((await self._wait_async(self._ask(key))).words), None)
+
+    def _wait(self, request: Request) -> Request:
+        while not request.changed.wait_for(_outcome(request), self._patience()):
+            self._give_up_if_late()
+        return request
+
+    async def _wait_async(self, request: Request) -> Request:
         while True:
             with contextlib.suppress(TimeoutError):
-                await put.changed.wait_async(_outcome(put), self._patience())
-                return
+                await request.changed.wait_async(_outcome(request), self._patience())
+                return request
             self._give_up_if_late()
 
+    def _ask(self, key: str) -> Request:
+        _line.check("the key", key, 1, _line.PUT_MAX)
+        held = self._held
+
+        def ask() -> Request:
+            if held.link.lost or held.entry.held is not held:
+                raise Deposed("the term has ended, and the key was not read")
+            return held.link.get(key)
+
+        return self._state.call(ask)
+
     def _patience(self) -> float | None:
-        """Return for how many seconds a write may keep the job waiting, unless the term is extended."""
+        """Return for how many seconds a request may keep the job waiting, unless the term is extended."""
         timer = self._held.timer
         return timer.give_up_at - now() if timer else None
 
