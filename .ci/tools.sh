@@ -49,6 +49,7 @@ release_tools() {
   imports 'patroni.dcs.etcd3' || missing+=(patroni python3-etcd)
   imports 'tooz, fixtures, testtools' || missing+=(python3-tooz python3-fixtures python3-testtools)
   imports 'setuptools, pip, ensurepip, wheel' || missing+=(python3-{pip,venv,setuptools,wheel})
+  imports 'fastapi, uvicorn' || missing+=(python3-fastapi python3-uvicorn)
   imports 'pytest' || missing+=(python3-pytest)
   imports 'psycopg2' || missing+=(python3-psycopg2)
   imports 'gunicorn, gevent' && command -v gunicorn >/dev/null || missing+=(gunicorn python3-gevent)

@@ -70,7 +70,8 @@ func TestElixir_Guide(t *testing.T) {
 	n.printed("the row is demo.")
 
 	p.write(map[string]string{"shards.exs": blocks[11]})
-	run(`MIX_ENV=test mix run -e '{:ok, _} = :veche.start_child({:a, 1}, {Agent, fn -> 0 end}); :veche.await({:a, 1}, 60_000)
+	run(`MIX_ENV=test mix run -e 'child = {:veche, name: {:a, 1}, child: {Agent, fn -> 0 end}}
+		Supervisor.start_link([child], strategy: :one_for_one); :veche.await({:a, 1}, 60_000)
 		:sys.get_state(:veche_logger); Logger.flush()'`, "is the master of {a,1}, with the token")
 	quiet := strings.Split(blocks[13], "\n")
 	insert("config/runtime.exs", "import Config\n", quiet[0]+"\n")

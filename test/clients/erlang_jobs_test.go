@@ -49,14 +49,16 @@ func (e erlangNodes) giveWay() {
 	a, b := e.start("a", 10000), e.start("b", 10000)
 	a.is(`Save = fun() -> {ok, T} = veche:term(deploy), receive {'EXIT', _, shutdown} -> timer:sleep(10000) end,
 			io:format("saved: ~w~n", [veche:put(T, state, saved)]) end,
-		veche:start_child(#{name => deploy, child => Job(Save), priority => 1}), element(1, veche:await(deploy, infinity))`, "ok")
+		veche_trees:start_child(#{name => deploy, child => Job(Save), priority => 1}),
+		element(1, veche:await(deploy, infinity))`, "ok")
 	b.is(`veche_probe:lead(deploy, #{priority => 2}), element(1, veche:await(deploy, infinity))`, "ok")
 	a.printed("saved: ok")
 }
 
 func (e erlangNodes) runOnce() {
 	a, b := e.start("a", 300000), e.start("b", 300000)
-	const start = `{ok, C} = veche:start_child(#{name => {mailing, 7}, child => Job(fun() -> receive go -> ok end end), once => true}), monitor(process, C), `
+	const start = `{ok, C} = veche_trees:start_child(#{name => {mailing, 7},
+		child => Job(fun() -> receive go -> ok end end), once => true}), monitor(process, C), `
 	a.is(start+`Worker = receive {started, job, Pid} -> Pid end, ok`, "ok")
 	b.is(start+`ok`, "ok")
 	a.until(`length(element(2, veche:members({mailing, 7}))) =:= 2`)
@@ -82,10 +84,11 @@ func (e erlangNodes) leadMany() {
 	n := e.start("a", 10000)
 	n.is(`Names = [{many, I} || I <- lists:seq(1, 200)],
 		Idle = #{id => job, start => {gen_event, start_link, []}},
-		length(Terms = [begin {ok, _} = veche:start_child(N, Idle), {ok, _} = veche:await(N, infinity),
+		length(Terms = [begin {ok, _} = veche_trees:start_child(N, Idle), {ok, _} = veche:await(N, infinity),
 			{ok, T} = veche:term(N), T end || N <- Names])`, "200")
 	n.is(`timer:sleep(10000), lists:all(fun veche:valid/1, Terms)`, "true")
-	n.is(`{lists:usort([veche:stop_child(N) || N <- Names]), lists:any(fun veche:valid/1, Terms)}`, "{[ok],false}")
+	n.is(`{lists:usort([veche_trees:stop_child(N) || N <- Names]), lists:any(fun veche:valid/1, Terms)}`,
+		"{[ok],false}")
 }
 
 // fenceRemoteWork holds a call of the page's module back until the next master has written.
@@ -110,7 +113,7 @@ func (e erlangNodes) logToATerminal() {
 		application:set_env([{veche, [{peers, "a=%s"}, {name, a}, {data_dir, "a.veche"}, {ttl, nonsense}]}]),
 		{error, {{fatal, _}, _}} = application:start(veche),
 		application:set_env(veche, ttl, 300000), ok = application:start(veche),
-		{ok, ok} = veche:trans(job, fun() -> ok end, infinity),
+		veche_probe:lead(job), {ok, _} = veche:await(job, infinity),
 		ok = application:stop(veche), logger_std_h:filesync(default), init:stop()`, testenv.FreeAddr(e.t)))
 	for pattern, want := range map[string]int{
 		`[^\r\n]\n[^\r]`: 0, `level=[A-Z]`: 0, `is the master of|elected .*election=`: 1, `has ended after|term ended`: 1, `veche: left`: 1,

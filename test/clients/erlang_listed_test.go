@@ -110,7 +110,7 @@ func TestErlang_DeployIntoNewDirectories(t *testing.T) {
 				n := p.node(name, own, settings+map[string]string{"peers": dataDir(name)}[kind])
 				n.is(fmt.Sprintf(`Mail = fun() -> {ok, spawn_link(file, write_file, [%q, "x", [append]])} end,
 					Once = #{id => mail, start => {erlang, apply, [Mail, []]}},
-					{ok, Mailer} = veche:start_child(#{name => mailing, child => Once, once => true}),
+					{ok, Mailer} = veche_trees:start_child(#{name => mailing, child => Once, once => true}),
 					veche_probe:lead(job)`, mails), "ok")
 				if kind == "peers" {
 					n.printed("lies inside the release")
@@ -179,9 +179,9 @@ func TestErlang_ForgetRunsTheWorkAgain(t *testing.T) {
 	n.is(`Runs = counters:new(1, []), Work = fun() -> {ok, spawn_link(counters, add, [Runs, 1, 1])} end,
 		Child = #{id => job, start => {erlang, apply, [Work, []]}},
 		Run = fun() ->
-			{ok, Pid} = veche:start_child(#{name => job, child => Child, once => true}),
+			{ok, Pid} = veche_trees:start_child(#{name => job, child => Child, once => true}),
 			Monitor = monitor(process, Pid),
-			receive {'DOWN', Monitor, _, _, _} -> veche:stop_child(job), counters:get(Runs, 1) end
+			receive {'DOWN', Monitor, _, _, _} -> veche_trees:stop_child(job), counters:get(Runs, 1) end
 		end,
 		First = Run(), Second = Run(), ok = veche:forget(job), {First, Second, Run()}`, "{1,1,2}")
 }

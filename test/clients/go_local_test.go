@@ -5,6 +5,7 @@ package clients
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
 	"math"
 	"os"
@@ -220,4 +221,38 @@ func oldProgram(t *testing.T) {
 	if want := "elect --stdio --kill-overdue\ncampaign job\ncompete job 0 0\ncompete job 7 1 v\n"; log.String() != want {
 		t.Errorf("the log is %q, want %q", &log, want)
 	}
+}
+
+// Goal: Get reads what a master has put, the steward's log reaches Config.Logger but for locks,
+// and a standby never leads.
+func TestGo_ReadsLogsAndStandsBy(t *testing.T) {
+	t.Parallel()
+	ctx, log := bounded(t), new(strings.Builder)
+	cfg := elect.Config{Program: testenv.Veche(t), Local: true, Logger: slog.New(slog.NewTextHandler(log, nil))}
+	s, err := elect.Start(cfg)
+	must(t, err)
+	for _, want := range []string{"false", "true"} {
+		must(t, s.Lead(ctx, "invoice", func(ctx context.Context, term elect.Term) error {
+			if value, exists, err := s.Get(ctx, "key"); fmt.Sprint(exists) != want || value != "" || err != nil {
+				t.Errorf("the value is %q, %v, %v", value, exists, err)
+			}
+			return s.PutIn(ctx, term, "key", "")
+		}))
+	}
+	terms, err := s.History(ctx, "invoice")
+	if err != nil || !strings.HasSuffix(terms[0].Master, fmt.Sprint("/", os.Getpid())) {
+		t.Errorf("the history does not name this process: %v, %v", terms, err)
+	}
+	must(t, s.Close(ctx))
+	if text := log.String(); !strings.Contains(text, `level=INFO msg="local mode`) || strings.Contains(text, "invoice") {
+		t.Errorf("the log is:\n%s", text)
+	}
+
+	cfg.Standby = true
+	s, err = elect.Start(cfg)
+	must(t, err)
+	if err := s.TryLead(ctx, "job", nil); !errors.Is(err, elect.ErrBusy) {
+		t.Errorf("a standby gets %v", err)
+	}
+	must(t, s.Close(ctx))
 }

@@ -190,7 +190,7 @@ func TestHistory_ReasonsInErlang(t *testing.T) {
 	s := startService(t)
 	observer := s.start(t, elect.Config{})
 	n := newErlangProject(t).node("a", compileProbe(t, erlangApp), s.erlangSetting()+", {ttl, 300000}")
-	n.is(`Start = fun(N, F, Type, Once) -> veche:start_child(#{name => N, once => Once, crash_pause => 600000,
+	n.is(`Start = fun(N, F, Type, Once) -> veche_trees:start_child(#{name => N, once => Once, crash_pause => 600000,
 			child => #{id => job, type => Type, start => {erlang, apply, [F, []]}}}) end,
 		Exits = fun(Why) -> fun() -> {ok, spawn_link(erlang, exit, [Why])} end end,
 		Lead = fun(N) -> Start(N, fun gen_event:start_link/0, worker, false), veche:await(N, infinity) end, ok`, "ok")
@@ -204,7 +204,7 @@ func TestHistory_ReasonsInErlang(t *testing.T) {
 		{`Start(E, Exits(shutdown), supervisor, false)`, "failed: the job's supervisor"},
 		{`Start(E, fun() -> error({boom, secret}) end, worker, false)`, "failed: the child could not start: boom"},
 		{`Lead(E), veche:resign(E)`, "stopped: it resigned"},
-		{`Lead(E), veche:stop_child(E)`, "stopped"},
+		{`Lead(E), veche_trees:stop_child(E)`, "stopped"},
 		{`veche:with_lock(E, fun() -> ok end, infinity)`, "finished"},
 		{`veche:with_lock(E, fun() -> error(boom) end, infinity)`, "failed: the function failed: boom"},
 		{`veche:trans(E, fun() -> throw(early) end, infinity)`, "finished"},

@@ -50,6 +50,7 @@ func TestReleased_Packages(t *testing.T) {
 		}
 		// CHANGELOG.md has their upgrade steps.
 		have = append(have, "Steward(ephemeral=)", "Steward(expect=)", "Steward(dns_delay=)")
+		have = append(have, "export start_child/1", "export start_child/2", "export stop_child/1")
 		if lost := slices.DeleteFunc(want, func(name string) bool { return slices.Contains(have, name) }); len(lost) > 0 {
 			t.Errorf("today's packages lack %q", lost)
 		}

@@ -4,10 +4,15 @@ package clients
 
 import (
 	"fmt"
+	"net/http"
+	"os"
+	"os/exec"
 	"strings"
+	"syscall"
 	"testing"
 
 	"veche/elect"
+	"veche/internal/dev/child"
 	"veche/internal/dev/pgserver"
 	"veche/internal/dev/testenv"
 )
@@ -92,4 +97,35 @@ func (e erlangNodes) useKeysAndGroups() {
 	n.is(`ok = veche:forget(job), receive {veche, "job.done", Gone} -> Gone end`, "{value,undefined}")
 	n.is(`veche:join(group, here), is_integer(J = receive {veche, group, {joined, Token}} -> Token end)`, "true")
 	n.until(`veche:leader(group) =:= {ok, {J, <<"here">>}}`)
+}
+
+// Goal: the page on FastAPI works as it is written. Method: stop the master, and see the next one read its state.
+func TestStore_FastAPI(t *testing.T) {
+	t.Parallel()
+	s, dir := startStore(t), t.TempDir()
+	must(t, os.WriteFile(dir+"/app.py", []byte(testenv.CodeBlocks(t, pythonPackage+"/fastapi.md", "python", 1)[0]), 0o600))
+	start := func(address string) *child.Process {
+		host, port, _ := strings.Cut(address, ":")
+		cmd := exec.Command(python, "-m", "uvicorn", "app:app", "--host", host, "--port", port)
+		cmd.Dir, cmd.Env = dir, append(os.Environ(), "PYTHONDONTWRITEBYTECODE=1", "DATABASE_URL="+s.endpoint,
+			"PYTHONPATH="+absolute(t, pythonPackage+"/src"), "VECHE_PROGRAM="+s.program)
+		p := child.Start(t, cmd)
+		p.Log.Await("Uvicorn running")
+		return p
+	}
+	first, address := start(testenv.FreeAddr(t)), testenv.FreeAddr(t)
+	first.Out.Await("is the master after 0 rounds")
+	second := start(address)
+	answer, err := http.Post("http://"+address+"/invoices/7", "", nil)
+	must(t, err)
+	if answer.Body.Close(); answer.StatusCode != http.StatusOK {
+		t.Errorf("the request gets %s", answer.Status)
+	}
+	first.Signal(syscall.SIGTERM)
+	if line := second.Out.Await("is the master after"); strings.Contains(line, "after 0 rounds") {
+		t.Errorf("the next master says: %s", line)
+	}
+	if first.Exit(); strings.Contains(first.Log.String(), "Traceback") {
+		t.Error("the shutdown has raised an exception")
+	}
 }

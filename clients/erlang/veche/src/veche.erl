@@ -8,14 +8,18 @@
 %% {@type name()}, and a message carries the name as the caller gave it.
 -module(veche).
 
--export([child_spec/1, child_spec/2, start_child/1, start_child/2, stop_child/1, with_lock/3, trans/3]).
+-export([child_spec/1, child_spec/2, with_lock/3, trans/3, get/1, reset/0]).
+-export([add_keys/2, add_keys/3, remove_keys/2, remove_keys/3, keys/1]).
+
+-compile({no_auto_import, [get/1]}).
+
 -export([term/1, valid/1, token/1, resign/1, end_term/1, forget/1, put/3, await/2, call/2, call/3]).
 -export([leader/1, members/1, subscribe/1, subscribe/2, unsubscribe/1, join/1, join/2, leave/1]).
 -export([follow/1, follow/2, unfollow/1, deployed/0, ready/0, ready/1, status/0, status/1, history/0, history/1]).
 -export([whereis_name/1, send/2, register_name/2, unregister_name/1]).
 
 -export_type([text/0, mandate/0, token/0, member/0, child/0, message/0, stale_message/0]).
--export_type([name/0, options/0, status/0, mode/0, election/0, term_record/0]).
+-export_type([name/0, options/0, set_options/0, set_error/0, status/0, mode/0, election/0, term_record/0]).
 
 -define(IS_MS(Ms), (is_integer(Ms) andalso Ms >= 0 andalso Ms < 1 bsl 32)).
 -define(IS_TIMEOUT(Timeout), (Timeout =:= infinity orelse ?IS_MS(Timeout))).
@@ -41,10 +45,17 @@
         once => boolean(),
         priority => non_neg_integer() | undefined | nil,
         spread => boolean() | undefined | nil,
-        crash_pause => non_neg_integer() | undefined | nil
+        crash_pause => non_neg_integer() | undefined | nil,
+        standby => boolean() | undefined | nil
     }
-    | [{name | child | value | once | priority | spread | crash_pause, term()}].
+    | [{name | child | value | once | priority | spread | crash_pause | standby, term()}].
 %% See {@link child_spec/1}.
+-type set_options() ::
+    #{set := atom(), child := fun((Key :: term()) -> child()), keys => fun(() -> [term()]), atom() => term()}
+    | [{atom(), term()}].
+%% See {@link child_spec/1}.
+-type set_error() :: not_started | timeout | {refused, binary()}.
+%% After `not_started', the set does not run on this node, or is being stopped.
 -type status() :: #{
     ready := boolean(), why := binary() | undefined, mode := mode() | undefined, elections := [election()]
 }.
@@ -98,7 +109,7 @@ child_spec(Name, Child) ->
     child_spec(#{name => Name, child => Child}).
 
 %% @doc Like {@link child_spec/2}, for Elixir's `{:veche, name: :job, child: Scheduler}'. The other options
-%% replace the settings of the same names in this election; `undefined' or `nil' turns one of the last three off.
+%% replace the settings of the same names in this election; `undefined' or `nil' turns one of the last four off.
 %% <dl>
 %% <dt>`value'</dt><dd>What observers see of this candidate.</dd>
 %% <dt>`once'</dt><dd>If true, the child's exit with `normal' is recorded in the cluster, and no node starts it again.
@@ -107,45 +118,75 @@ child_spec(Name, Child) ->
 %% <dt>`spread'</dt><dd>If true, the master gives way to a node that has fewer elections.</dd>
 %% <dt>`crash_pause'</dt><dd>If the child exits and its `restart' value asks for a restart, the supervisor sees
 %% nothing. The node logs the exit, leaves the queue for these milliseconds, and queues again.</dd>
+%% <dt>`standby'</dt><dd>If true, this node never becomes the master, as a test may want. Locks still work.</dd>
 %% </dl>
--spec child_spec(options()) -> supervisor:child_spec().
+%%
+%% With `set' in place of `name', the result stands for a <em>set</em> of singletons, and has the id
+%% `{veche_set, Set}'. `child' is then a function from a key to a child, whose name is `{Set, Key}'. The children
+%% are spread by default, always have a `crash_pause', and stop together. `once' is not allowed.
+%% The option `keys' is a function that returns the first keys. It is called if the cluster has none and no node
+%% knows any, and a witness requires it. See {@link add_keys/3}.
+-spec child_spec(options() | set_options()) -> supervisor:child_spec().
+child_spec(Options) when is_list(Options) ->
+    child_spec(maps:from_list(Options));
+child_spec(#{set := Set, child := Child} = Options) ->
+    known([set, child, value, keys], Options),
+    First = maps:get(keys, Options, none),
+    is_atom(Set) orelse error({bad_option, set, Set}),
+    is_function(Child, 1) orelse error({bad_option, child, Child}),
+    is_function(First, 0) orelse First =:= none orelse error({bad_option, keys, First}),
+    [_ | Value] = entry(Set, [V || #{value := V} <- [Options]]),
+    veche_set:child_spec(#{
+        set => Set, child => Child, first => First, value => Value, options => veche_options:given(Options)
+    });
 child_spec(Options) ->
     #{entry := [Key | _]} = Plan = plan(Options),
     veche_steward:respecified(Key),
-    veche_candidate:child_spec(Plan, #{}).
+    veche_candidate:child_spec(Plan).
 
-%% @doc Like {@link start_child/1}, without further options.
--spec start_child(name(), child()) -> {ok, Candidate :: pid()} | {error, term()}.
-start_child(Name, Child) ->
-    start_child(#{name => Name, child => Child}).
+%% @doc Like {@link add_keys/3}, with a limit of 30 seconds.
+-spec add_keys(atom(), [term()]) -> ok | {error, set_error()}.
+add_keys(Set, Keys) ->
+    add_keys(Set, Keys, 30000).
 
-%% @doc Makes this node a candidate, under a supervisor of the application veche. Call it on every node
-%% that may run the child, and again when such a node or its application veche has restarted.
-%%
-%% It does not wait for the election, and the pid is not the child's; see {@link await/2}. If the node is
-%% a candidate already, the result is `{error, {already_started, Candidate}}'.
-%%
-%% The options are those of {@link child_spec/1}. Unless a setting says otherwise, `crash_pause' is 1000.
-%% If it is turned off, the child's exit ends this node's candidacy.
--spec start_child(options()) -> {ok, Candidate :: pid()} | {error, term()}.
-start_child(Options) ->
-    #{entry := [Key | _]} = Plan = plan(Options),
-    %% The child has no supervisor of the user to go to.
-    veche_singletons:start_child(Key, veche_candidate:child_spec(Plan, #{crash_pause => veche_options:crash_pause()})).
+%% @doc Stores keys of a set that runs on this node. Each node that runs the set then becomes a candidate for them.
+%% It does not wait for the elections; see {@link await/2}. After an error, some of the keys may have been added.
+-spec add_keys(atom(), [term()], timeout()) -> ok | {error, set_error()}.
+add_keys(Set, Keys, Timeout) when is_atom(Set), is_list(Keys), ?IS_TIMEOUT(Timeout) ->
+    veche_set:change(Set, Keys, present, Timeout).
 
-%% @doc Undoes {@link start_child/1} on this node, and returns when the job is gone. The next candidate
-%% takes over, so call it on every node to end the singleton.
--spec stop_child(name()) -> ok | {error, not_found}.
-stop_child(Name) ->
-    veche_singletons:stop_child(veche_name:key(Name)).
+%% @doc Like {@link remove_keys/3}, with a limit of 30 seconds.
+-spec remove_keys(atom(), [term()]) -> ok | {error, set_error()}.
+remove_keys(Set, Keys) ->
+    remove_keys(Set, Keys, 30000).
+
+%% @doc Undoes {@link add_keys/3} for all nodes. No later term starts these children. One that runs is shut down
+%% when its node hears of the removal, which may be after the return.
+-spec remove_keys(atom(), [term()], timeout()) -> ok | {error, set_error()}.
+remove_keys(Set, Keys, Timeout) when is_atom(Set), is_list(Keys), ?IS_TIMEOUT(Timeout) ->
+    veche_set:change(Set, Keys, removed, Timeout).
+
+%% @doc Returns the keys of a set in their order, as far as this node has heard of them.
+-spec keys(atom()) -> {ok, [term()]} | {error, not_started | timeout}.
+keys(Set) when is_atom(Set) ->
+    veche_set:keys(Set).
+
+%% @doc Ends all terms, and deletes all values, so that a test starts without those of the last one. Candidates queue
+%% again, and each set begins with its first keys. It needs the setting `local'.
+-spec reset() -> ok | {error, not_local}.
+reset() ->
+    case veche_app:mode() of
+        local -> veche_set:reset(fun veche_app:replace_steward/0);
+        _ -> {error, not_local}
+    end.
 
 %% @doc Waits for at most `Timeout' for a term of `Name', and runs `Fun' in it. The callers of one node
 %% take turns in the order of their arrival. The lock is not reentrant. A `Timeout' of 0 takes a lock that is
 %% free. It waits only for the cluster's answer, for at most five seconds or the TTL, whichever is longer.
 %%
 %% `Fun' runs in a process of its own, and gets the term if it takes an argument. Its exceptions are raised
-%% in the caller. It is killed, with all that it has spawned on this node, if the caller exits or the term is lost;
-%% the result is then `{error, lost}'. What it has spawned is also killed when it returns.
+%% in the caller, which it has in `$callers'. It is killed, with all that it has spawned on this node, if the caller
+%% exits or the term is lost; the result is then `{error, lost}'. What it has spawned is also killed when it returns.
 %%
 %% A lock ignores `priority' and `spread'. If this node has a child specification of the same name, the result is
 %% `{error, {already_started, Candidate}}'.
@@ -231,7 +272,9 @@ call(Name, Request) ->
 %% `Timeout' covers both steps. A call to another node takes two round trips.
 %%
 %% The request is never delivered twice. The call exits with `{Reason, {veche, call, Args}}'. After `no_master',
-%% the request was not delivered. After another reason, such as `timeout' or that of the child's exit, it may have been.
+%% the request was not delivered. Nor was it after `{not_connected, Master}', where `Master' is the value of a master
+%% to whose node this one has no connection. After another reason, such as `timeout' or that of the child's exit,
+%% it may have been.
 -spec call(name(), term(), timeout()) -> term().
 call(Name, Request, Timeout) when ?IS_TIMEOUT(Timeout) ->
     case veche_search:call(veche_name:checked(Name), Request, Timeout) of
@@ -243,6 +286,15 @@ call(Name, Request, Timeout) when ?IS_TIMEOUT(Timeout) ->
 -spec put(mandate(), text(), text()) -> ok | {error, deposed | unknown | {refused, binary()}}.
 put(Term, Key, Value) ->
     veche_service:put(Term, veche_line:word(Key), veche_line:word(Value)).
+
+%% @doc Returns the present value of a key, or `undefined'. It sees every write that had succeeded before the call, so a
+%% new master reads its predecessor's state with it. It waits for at most ten seconds.
+-spec get(text()) -> {ok, binary() | undefined} | {error, unavailable | {refused, binary()}}.
+get(Key) ->
+    case veche_service:get(veche_line:bounded(key, veche_line:word(Key), 1, 65536), 10000) of
+        {error, Why} when is_atom(Why) -> {error, unavailable};
+        Result -> Result
+    end.
 
 %% @doc Returns the first of {@link members/1}. The answer may lag by one TTL; only
 %% {@link valid/1} permits acting.
@@ -417,13 +469,15 @@ wants_stale([]) -> false;
 wants_stale([stale]) -> true;
 wants_stale(Options) -> error({unknown_options, Options}).
 
-plan(Options) when is_list(Options) ->
-    plan(maps:from_list(Options));
-plan(#{name := Name, child := Child} = Options) ->
-    case maps:keys(maps:without([name, child, value, once | veche_options:keys()], Options)) of
+-spec known([atom()], map()) -> ok.
+known(Keys, Options) ->
+    case maps:keys(maps:without(Keys ++ veche_options:keys(), Options)) of
         [] -> ok;
         Unknown -> error({unknown_options, Unknown})
-    end,
+    end.
+
+plan(#{name := Name, child := Child} = Options) ->
+    known([name, child, value, once], Options),
     Once = maps:get(once, Options, false),
     is_boolean(Once) orelse error({bad_option, once, Once}),
     Spec =

@@ -6,7 +6,7 @@
 
 -behaviour(gen_server).
 
--export([child_spec/2, complete/1, start_link/2, retire/1]).
+-export([child_spec/1, complete/1, start_link/1, counts/1]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
 -export_type([spec/0]).
@@ -24,12 +24,11 @@
 
 -record(state, {spec :: spec(), keeper :: pid() | undefined, child :: pid() | undefined}).
 
-%% @doc Returns the candidate's specification. `Defaults' are for the options that the environment lacks too.
--spec child_spec(veche_keeper:plan(), Defaults :: veche_options:t()) -> supervisor:child_spec().
-child_spec(#{name := Name, spec := Spec} = Plan, Defaults) ->
+-spec child_spec(veche_keeper:plan()) -> supervisor:child_spec().
+child_spec(#{name := Name, spec := Spec} = Plan) ->
     (maps:with([restart, significant], Spec))#{
         id => {veche, Name},
-        start => {?MODULE, start_link, [Plan, Defaults]},
+        start => {?MODULE, start_link, [Plan]},
         %% The keeper enforces the child's own value.
         shutdown => infinity,
         type => supervisor,
@@ -58,22 +57,14 @@ complete(Spec) ->
         end,
     maps:merge(#{restart => permanent, shutdown => Shutdown, type => worker, modules => [Module]}, Spec).
 
--spec start_link(veche_keeper:plan(), veche_options:t()) -> gen_server:start_ret().
-start_link(#{options := Given} = Plan, Defaults) ->
-    Options = veche_options:complete(Given, maps:merge(veche_app:defaults(), Defaults)),
+-spec start_link(veche_keeper:plan()) -> gen_server:start_ret().
+start_link(#{options := Given} = Plan) ->
+    Options = veche_options:complete(Given, veche_app:defaults()),
     gen_server:start_link(?MODULE, Plan#{options := Options, supervisor => veche_upgrade:origin()}, []).
 
-%% @doc Leaves the election, and returns when the job is gone. The candidate stays, like one whose child
-%% has returned `ignore'.
--spec retire(pid()) -> ok.
-retire(Candidate) ->
-    try
-        gen_server:call(Candidate, retire, infinity)
-    catch
-        exit:_ -> ok
-    end.
-
 -spec init(veche_keeper:plan()) -> {ok, #state{}} | {stop, term()}.
+init(#{spec := Spec, options := #{standby := true}}) ->
+    {ok, #state{spec = Spec}};
 init(#{spec := #{start := {Module, _, _}} = Spec} = Plan) ->
     process_flag(trap_exit, true),
     %% Loading it on demand would delay the takeover.
@@ -85,29 +76,25 @@ init(#{spec := #{start := {Module, _, _}} = Spec} = Plan) ->
 
 %% Release upgrades and observer walk the tree with these calls of the module supervisor.
 -spec handle_call(term(), gen_server:from(), #state{}) -> {reply, term(), #state{}}.
-handle_call(which_children, _From, #state{spec = #{id := Id, type := Type, modules := Modules}} = S) ->
-    {reply, [{Id, S#state.child, Type, Modules}], S};
-handle_call(count_children, _From, #state{spec = #{type := Type}, child = Child} = S) ->
-    Counts = [
-        {specs, 1},
-        {active, count(is_pid(Child))},
-        {supervisors, count(Type =:= supervisor)},
-        {workers, count(Type =:= worker)}
-    ],
-    {reply, Counts, S};
-handle_call(retire, _From, #state{keeper = Keeper} = S) when is_pid(Keeper) ->
-    veche_keeper:leave(Keeper, ignore),
-    receive
-        {'DOWN', _, process, Keeper, Reason} -> _ = veche_keeper:outcome(Keeper, Reason)
-    end,
-    {reply, ok, S#state{keeper = undefined, child = undefined}};
-handle_call(retire, _From, S) ->
-    {reply, ok, S};
+handle_call(which_children, _From, S) ->
+    {reply, children(S), S};
+handle_call(count_children, _From, S) ->
+    {reply, counts(children(S)), S};
 handle_call(_Request, _From, S) ->
     {reply, {error, not_supported}, S}.
 
-count(true) -> 1;
-count(false) -> 0.
+-spec children(#state{}) -> [tuple()].
+children(#state{spec = #{id := Id, type := Type, modules := Modules}, child = Child}) -> [{Id, Child, Type, Modules}].
+
+%% @doc Returns what `supervisor:count_children/1' does, given the result of `supervisor:which_children/1'.
+-spec counts([tuple()]) -> [{atom(), non_neg_integer()}].
+counts(Children) ->
+    [
+        {specs, length(Children)},
+        {active, length([Pid || {_, Pid, _, _} <- Children, is_pid(Pid)])},
+        {supervisors, length([Id || {Id, _, supervisor, _} <- Children])},
+        {workers, length([Id || {Id, _, worker, _} <- Children])}
+    ].
 
 -spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
 handle_cast(_Request, S) ->

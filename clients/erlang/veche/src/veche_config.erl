@@ -198,7 +198,7 @@ setting(Key, Value) ->
 
 convert(Key, Ms) when is_integer(Ms), Key =:= ttl orelse Key =:= witness_timeout ->
     <<(integer_to_binary(Ms))/binary, "ms">>;
-convert(Key, Value) when Key =:= priority; Key =:= spread; Key =:= crash_pause ->
+convert(Key, Value) when Key =:= priority; Key =:= spread; Key =:= crash_pause; Key =:= standby ->
     true = veche_options:is_valid(Key, Value),
     Value;
 convert(Key, _Value) when Key =:= ephemeral; Key =:= expect; Key =:= dns_delay ->

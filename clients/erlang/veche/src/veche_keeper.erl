@@ -34,7 +34,10 @@
     options := veche_options:t(),
     once := boolean(),
     supervisor => pid() | none,
-    lock => lock()
+    lock => lock(),
+    %% For the key of a set: its name, and what must return before each start of the child.
+    set => atom(),
+    confirm => fun(() -> ok)
 }.
 %% A lock leaves after its first term. An attempt also leaves if it would have to wait.
 -type lock() :: #{attempt := boolean(), seat := veche_seat:t() | none}.
@@ -292,6 +295,7 @@ relay(Request, #state{upstream = Upstream}) ->
 enter(#state{plan = #{entry := Entry, options := Options} = Plan} = S) ->
     case veche_steward:enter(Entry, veche_options:rank(Options), S#state.candidate, maps:get(lock, Plan, none)) of
         {ok, Owner} ->
+            _ = is_lasting(Plan) andalso veche_service:declare(key(S), [Set || #{set := Set} <- [Plan]]),
             _ = monitor(process, Owner),
             {noreply, enrol(S#state{owner = Owner})};
         later ->
@@ -300,6 +304,9 @@ enter(#state{plan = #{entry := Entry, options := Options} = Plan} = S) ->
         {error, Reason} ->
             advance(S#state{outcome = Reason})
     end.
+
+-spec is_lasting(plan()) -> boolean().
+is_lasting(#{once := Once} = Plan) -> not Once andalso not is_map_key(lock, Plan).
 
 enrol(#state{plan = #{name := Name}, paused = Paused} = S) ->
     Phase =
@@ -324,7 +331,8 @@ order(Term, #state{plan = #{spec := Spec, once := Once} = Plan} = S) ->
             _ when S#state.fetching =:= undefined -> {fetcher(S), ?FETCH_MS};
             _ -> {fetcher(S), ?UPGRADE_MS}
         end,
-    #{term => Term, spec => Spec, once => Once, finished => S#state.finished, upgrade => Upgrade}.
+    Order = #{term => Term, spec => Spec, once => Once, finished => S#state.finished, upgrade => Upgrade},
+    maps:merge(Order, maps:with([confirm], Plan)).
 
 -spec fetcher(#state{}) -> fun(() -> veche_upgrade:changes()).
 fetcher(#state{plan = #{supervisor := Supervisor, name := Name}, candidate = Candidate}) ->
@@ -334,7 +342,10 @@ fetcher(#state{plan = #{supervisor := Supervisor, name := Name}, candidate = Can
 leaving(Outcome, #state{outcome = undefined} = S) -> S#state{outcome = Outcome};
 leaving(_Outcome, S) -> S.
 
-emit(Event, Facts, #state{plan = #{name := Name}}) -> veche_events:emit(Event, Facts#{name => Name}).
+emit(Event, Facts, #state{plan = #{lock := _, name := Name}}) ->
+    veche_events:emit(Event, Facts#{name => Name, lock => true});
+emit(Event, Facts, #state{plan = Plan}) ->
+    veche_events:emit(Event, maps:merge(Facts, maps:with([name, set], Plan))).
 
 -spec ending(veche_ending:t(), #state{}) -> ok.
 ending(Ending, #state{job = #job{term = Term}}) -> veche_steward:ending(Term, Ending).
@@ -377,6 +388,7 @@ advance(#state{job = undefined, outcome = undefined} = S) ->
     {noreply, S};
 advance(#state{job = undefined, outcome = Outcome} = S) ->
     veche_steward:leave(S#state.owner, key(S)),
+    _ = S#state.owner =/= undefined andalso is_lasting(S#state.plan) andalso veche_service:left(key(S)),
     veche_registry:strike(self()),
     {stop, {shutdown, {left, Outcome}}, S};
 advance(#state{job = #job{term = Term, limit = Limit, expiring = Expiring} = Job} = S) ->

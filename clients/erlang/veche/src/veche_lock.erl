@@ -23,7 +23,13 @@
 %% @doc Runs the function in a process of its own. Released callers know only `timeout' for a lock that is taken.
 -spec run(veche:name(), binary(), fun((veche:mandate()) -> Result), timeout()) -> {ok, Result} | {error, term()}.
 run(Name, Key, Fun, Timeout) ->
-    case unless_held(fun apart/1, #lock{name = Name, key = Key, job = Fun, timeout = Timeout}) of
+    %% As in a Task of Elixir, so that a sandbox or a mock finds the test that owns it.
+    Callers = [self() | lists:append([Earlier || Earlier <- [get('$callers')], is_list(Earlier)])],
+    Job = fun(Term) ->
+        put('$callers', Callers),
+        Fun(Term)
+    end,
+    case unless_held(fun apart/1, #lock{name = Name, key = Key, job = Job, timeout = Timeout}) of
         {error, Why} when Why =:= busy; Why =:= deadlock -> {error, timeout};
         Result -> Result
     end.

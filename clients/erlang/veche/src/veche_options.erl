@@ -9,19 +9,20 @@
 -type t() :: #{
     priority => non_neg_integer() | undefined,
     spread => boolean() | undefined,
-    crash_pause => non_neg_integer() | undefined
+    crash_pause => non_neg_integer() | undefined,
+    standby => boolean() | undefined
 }.
 %% The words that the line `compete' has more than `campaign'.
 -type rank() :: [non_neg_integer()].
 
 -spec keys() -> [atom()].
 keys() ->
-    [priority, spread, crash_pause].
+    [priority, spread, crash_pause, standby].
 
 -spec is_valid(atom(), term()) -> boolean().
 is_valid(_Key, Unset) when Unset =:= undefined; Unset =:= nil -> true;
 is_valid(priority, N) -> is_integer(N) andalso N >= 0 andalso N < 1 bsl 63;
-is_valid(spread, Flag) -> is_boolean(Flag);
+is_valid(Key, Flag) when Key =:= spread; Key =:= standby -> is_boolean(Flag);
 is_valid(crash_pause, Ms) -> is_integer(Ms) andalso Ms >= 0 andalso Ms < 1 bsl 32.
 
 %% @doc Returns the milliseconds of a pause for which none are set.

@@ -14,7 +14,8 @@
     %% Whether the work has finished in an earlier term, so that only its record is missing.
     finished := boolean(),
     %% What fetches a newer specification, and how long it may take.
-    upgrade := {fun(() -> veche_upgrade:changes()), timeout()} | none
+    upgrade := {fun(() -> veche_upgrade:changes()), timeout()} | none,
+    confirm => fun(() -> ok)
 }.
 -type outcome() :: {exit, term()} | ignore | completed | deposed | {refused, binary()}.
 
@@ -44,6 +45,9 @@ prepare(Keeper, #{upgrade := {Fetch, Ms}} = Order) ->
     Changes = aside(Keeper, Fetch, Ms, #{}),
     Keeper ! {changes, Changes},
     prepare(Keeper, maps:merge(Order#{upgrade := none}, Changes));
+prepare(Keeper, #{confirm := Confirm} = Order) ->
+    ok = aside(Keeper, Confirm, infinity, deposed),
+    prepare(Keeper, maps:remove(confirm, Order));
 prepare(Keeper, #{once := true, term := Term} = Order) ->
     case aside(Keeper, fun() -> veche_completion:look_up(Term) end, infinity, deposed) of
         due -> start_child(Keeper, Order);

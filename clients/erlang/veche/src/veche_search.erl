@@ -9,6 +9,8 @@
 
 %% How long a search waits for a node.
 -define(SEARCH_MS, 1000).
+%% How long before its end a call begins to look for the cause of its failure.
+-define(CAUSE_MS, 2000).
 
 -type deadline() :: integer() | infinity.
 
@@ -28,15 +30,49 @@ await(Key, Timeout) ->
 -spec call(binary(), term(), timeout()) -> {ok, Reply :: term()} | {error, Reason :: term()}.
 call(Key, Request, Timeout) ->
     Deadline = deadline(Timeout),
-    case confirmed(Key, called, Deadline) of
+    case reached(Key, Deadline) of
         {ok, Pid} ->
             try
                 {ok, gen_server:call(Pid, Request, left(Deadline))}
             catch
                 exit:{Reason, {gen_server, call, _}} -> {error, Reason}
             end;
+        {error, _} = Error ->
+            Error
+    end.
+
+%% Before the time is up, it asks the cluster whether there is a master that this node cannot see.
+-spec reached(binary(), deadline()) -> {ok, pid()} | {error, no_master | {not_connected, binary()}}.
+reached(Key, infinity) ->
+    confirmed(Key, called, infinity);
+reached(Key, Deadline) ->
+    case confirmed(Key, called, Deadline - min(?CAUSE_MS, left(Deadline) div 2)) of
+        {ok, _} = Found ->
+            Found;
         {error, timeout} ->
-            {error, no_master}
+            Cause = cause(Key, left(Deadline) div 2),
+            case confirmed(Key, called, Deadline) of
+                {ok, _} = Found -> Found;
+                {error, timeout} -> {error, Cause}
+            end
+    end.
+
+%% A master's value is the name of its node, unless the user has set another. With listed voters, the package itself
+%% connects the nodes.
+-spec cause(binary(), non_neg_integer()) -> no_master | {not_connected, binary()}.
+cause(Key, Ms) ->
+    Asks =
+        lists:member(veche_app:mode(), [store, ephemeral, endpoints]) andalso veche_registry:lookup(Key) =:= undefined,
+    case Asks andalso (catch veche_service:members(Key, Ms)) of
+        {ok, [{_Token, Value} | _]} ->
+            Nodes = [atom_to_binary(Node) || Node <- nodes(connected) ++ [node() || is_alive()]],
+            IsNode = binary:match(Value, <<"@">>) =/= nomatch,
+            case lists:member(Value, Nodes) orelse (not IsNode andalso nodes(connected) =/= []) of
+                true -> no_master;
+                false -> {not_connected, Value}
+            end;
+        _ ->
+            no_master
     end.
 
 search(Key, Deadline) ->

@@ -5,7 +5,8 @@
 
 -behaviour(gen_server).
 
--export([start_link/0, listen/3, unlisten/2, members/2, put/3, get/1, delete/1, history/2]).
+-export([start_link/0, listen/3, unlisten/2, members/2, put/3, get/1, get/2, delete/1, history/2]).
+-export([declare/2, left/1, retire/1]).
 -export([connected/1, disconnected/1, line/1, refused/3]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
@@ -37,7 +38,10 @@
     port :: port() | undefined,
     topics = #{} :: #{{verb(), binary()} => #topic{}},
     %% The callers of put/3, get/1, delete/1 and history/2.
-    puts = #{} :: #{binary() => gen_server:from()}
+    puts = #{} :: #{binary() => gen_server:from()},
+    %% The elections that should always have a master, each with its set, and whether the steward wants to know them.
+    lasting = #{} :: #{binary() => [atom()]},
+    watchful = false :: boolean()
 }).
 
 -spec start_link() -> gen_server:start_ret().
@@ -89,7 +93,23 @@ put(Term, Key, Value) ->
 %% @doc Makes a linearizable read. Without a steward, the error is `deposed'.
 -spec get(binary()) -> {ok, binary() | undefined} | {error, deposed | unknown | {refused, binary()}}.
 get(Key) ->
-    request(<<"get ">>, veche_line:encode([Key])).
+    get(Key, infinity).
+
+-spec get(binary(), timeout()) -> {ok, binary() | undefined} | {error, deposed | unknown | {refused, binary()}}.
+get(Key, Timeout) ->
+    request(<<"get ">>, veche_line:encode([Key]), Timeout).
+
+%% @doc Tells each steward that an election should always have a master, for its metrics.
+-spec declare(binary(), Set :: [atom()]) -> ok.
+declare(Name, Set) -> gen_server:cast(?MODULE, {declare, Name, Set}).
+
+%% @doc Reports that this node has left such an election. That of a set still counts until it is retired.
+-spec left(binary()) -> ok.
+left(Name) -> gen_server:cast(?MODULE, {left, Name}).
+
+%% @doc Reports that a key of a set needs no master any more.
+-spec retire(binary()) -> ok.
+retire(Name) -> gen_server:cast(?MODULE, {retire, Name}).
 
 %% @doc Deletes a key, in no term. Without a steward, the error is `deposed'.
 -spec delete(binary()) -> ok | {error, deposed | unknown | {refused, binary()}}.
@@ -161,11 +181,22 @@ handle_call({request, Verb, Rest}, From, #state{port = Port, puts = Puts} = S) -
 -spec handle_cast(term(), #state{}) -> {noreply, #state{}}.
 handle_cast({connected, Port}, S) ->
     maps:foreach(fun({Verb, _}, T) -> veche_port:write(Port, [Verb | T#topic.args]) end, S#state.topics),
+    maps:foreach(fun(Name, Set) -> tell([lasting, Name | Set], S#state{port = Port}) end, S#state.lasting),
     {noreply, S#state{port = Port}};
+handle_cast({declare, Name, Set}, S) ->
+    tell([lasting, Name | Set], S),
+    {noreply, S#state{lasting = (S#state.lasting)#{Name => Set}}};
+handle_cast({left, Name}, #state{lasting = Lasting} = S) when map_get(Name, Lasting) =:= [] ->
+    {noreply, S#state{lasting = maps:remove(Name, Lasting)}};
+handle_cast({retire, Name}, #state{lasting = Lasting} = S) when is_map_key(Name, Lasting) ->
+    tell([retired, Name], S),
+    {noreply, S#state{lasting = maps:remove(Name, Lasting)}};
+handle_cast({Verb, _Name}, S) when Verb =:= left; Verb =:= retire ->
+    {noreply, S};
 handle_cast({disconnected, Ms}, S) ->
     maps:foreach(fun(_, From) -> gen_server:reply(From, {error, unknown}) end, S#state.puts),
     _ = erlang:send_after(Ms, self(), outdate_orphans),
-    {noreply, #state{topics = maps:map(fun orphan/2, S#state.topics)}};
+    {noreply, #state{topics = maps:map(fun orphan/2, S#state.topics), lasting = S#state.lasting}};
 handle_cast({line, Line}, S) ->
     {noreply, words(veche_line:decode(Line), S)};
 handle_cast({refused, {Verb, N}, Error}, S) when Verb =:= put; Verb =:= get; Verb =:= delete; Verb =:= history ->
@@ -206,6 +237,7 @@ words([<<"terms">>, N | Words], S) -> reply(N, {ok, Words}, S);
 words([<<"ok">>, N | _], S) -> reply(N, ok, S);
 words([<<"deposed">>, N | _], S) -> reply(N, {error, deposed}, S);
 words([<<"unknown">>, N | _], S) -> reply(N, {error, unknown}, S);
+words([<<"watchful">> | _], S) -> S#state{watchful = true};
 words(_Unknown, S) -> S.
 
 pairs([Token, Value | Rest]) -> [{veche_line:number(Token), Value} | pairs(Rest)];
@@ -286,6 +318,10 @@ opposite(follow) -> unfollow.
 
 store(Key, Topic, S) ->
     S#state{topics = (S#state.topics)#{Key => Topic}}.
+
+-spec tell([veche_line:word()], #state{}) -> ok.
+tell(Words, #state{watchful = true} = S) -> write(Words, S);
+tell(_Words, #state{}) -> ok.
 
 write(_Words, #state{port = undefined}) -> ok;
 write(Words, #state{port = Port}) -> veche_port:write(Port, Words).

@@ -8,7 +8,7 @@
 
 -behaviour(gen_server).
 
--export([start_link/2, open/0, arrival/0, drain/0, enter/4, campaigns/1, candidate/1, ttl/0, respecified/1]).
+-export([start_link/2, open/0, arrival/0, drain/0, enter/4, campaigns/1, ttl/0, respecified/1]).
 -export([program/2, stopping/2, ending/2, done/2, pause/2, resume/2, leave/2, judge/1, restate/0]).
 -export([init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
@@ -38,8 +38,6 @@
 -define(EXIT_MS, 8000).
 -define(SUCCESSOR_MS, 25000).
 -define(RETURN_MS, 18000).
-%% How long candidate/1 waits, whose caller has a slower way.
--define(CANDIDATE_MS, 1000).
 %% Each election is followed by an ask. So with more than FEW elections, a promise serves only the new terms, unless it
 %% adds 1/GAIN_PARTS of its length.
 -define(FEW, 64).
@@ -126,11 +124,6 @@ respecified(Name) -> gen_server:cast(?MODULE, {respecified, Name, self()}).
 campaigns(Name) ->
     call({campaigns, Name}, false).
 
-%% @doc Returns the candidate that is in an election, unless this process is away or suspended.
--spec candidate(binary()) -> pid() | undefined.
-candidate(Name) ->
-    call({candidate, Name}, undefined, ?CANDIDATE_MS).
-
 %% @doc Reports that a job has started a program.
 -spec program(veche_term:t(), veche_os:id()) -> ok.
 program(Term, Id) -> gen_server:cast(?MODULE, {{program, Id}, veche_term:name(Term), Term}).
@@ -166,11 +159,9 @@ judge(Verdict) -> gen_server:cast(?MODULE, Verdict).
 -spec restate() -> ok.
 restate() -> gen_server:cast(?MODULE, restate).
 
-call(Request, IfAway) -> call(Request, IfAway, infinity).
-
-call(Request, IfAway, Timeout) ->
+call(Request, IfAway) ->
     try
-        gen_server:call(?MODULE, Request, Timeout)
+        gen_server:call(?MODULE, Request, infinity)
     catch
         exit:_ -> IfAway
     end.
@@ -212,8 +203,6 @@ handle_call({enter, [Name | _] = Entry, Rank, Candidate, Lock}, {Keeper, _}, S) 
     end;
 handle_call(ttl, _From, S) ->
     {reply, ttl_ms(S), S};
-handle_call({candidate, Name}, _From, S) ->
-    {reply, hd([veche_election:candidate(E) || #{Name := E} <- [S#state.elections]] ++ [undefined]), S};
 handle_call({campaigns, Name}, _From, S) ->
     {reply, is_map_key(Name, S#state.elections), S}.
 

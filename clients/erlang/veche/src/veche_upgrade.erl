@@ -17,7 +17,7 @@
 -spec origin() -> pid() | none.
 origin() ->
     {current_stacktrace, Stack} = process_info(self(), current_stacktrace),
-    case lists:keymember(supervisor, 1, Stack) andalso self() =/= whereis(veche_singletons) of
+    case lists:keymember(supervisor, 1, Stack) of
         true -> self();
         false -> none
     end.
@@ -39,5 +39,7 @@ fetch(Supervisor, Candidate, Name) ->
     end.
 
 -spec changes(term(), veche:name()) -> changes().
-changes({ok, #{start := {veche_candidate, start_link, [#{name := Name} = Plan, _]}}}, Name) -> maps:with([spec, once], Plan);
-changes(_Other, _Name) -> #{}.
+changes({ok, #{start := {veche_candidate, start_link, [#{name := Name} = Plan]}}}, Name) ->
+    maps:with([spec, once], Plan);
+changes(_Other, _Name) ->
+    #{}.

@@ -20,9 +20,6 @@ all_test_() ->
         fun failed_start_is_a_crash_after_a_release/0,
         fun record_of_once_is_deleted/0,
         fun end_term_waits_for_the_job/0,
-        fun singletons_start_and_stop/0,
-        fun singleton_crashes_alone/0,
-        fun singleton_stops_itself/0,
         fun status_needs_no_steward/0,
         fun call_waits_and_is_sent_once/0,
         fun confirmed_call_gets_a_moment/0,
@@ -168,57 +165,6 @@ end_term_waits_for_the_job() ->
     Child ! finish,
     ?assertEqual({ended, ok, false}, ?await({ended, _, _})),
     expect([done, job, 1]).
-
-%% Goal: singletons come and go, and a slow one holds up no other. Method: start one while another lingers.
-singletons_start_and_stop() ->
-    Test = self(),
-    {ok, Candidate} = veche:start_child(job, child(a, fun veche_trees:linger/0)),
-    expect([campaign, job]),
-    ?assertEqual({error, {already_started, Candidate}}, veche:start_child("job", child(b, fun veche_trees:obey/0))),
-    {Child, _} = run(job, 1, a),
-    spawn(fun() -> Test ! {stopped, veche:stop_child(<<"job">>), is_process_alive(Child)} end),
-    ?await({lingering, Child}),
-    {ok, _} = veche:start_child(other, child(b, fun veche_trees:obey/0)),
-    expect([campaign, other]),
-    Child ! finish,
-    ?assertEqual({stopped, ok, false}, ?await({stopped, _, _})),
-    left(job, 1),
-    ?assertEqual({error, not_found}, veche:stop_child(job)),
-    Static = candidate(child(a, fun veche_trees:obey/0)),
-    ?assertEqual({error, {already_started, Static}}, veche:start_child(job, child(b, fun veche_trees:obey/0))),
-    ?assertEqual({error, not_found}, veche:stop_child(job)),
-    ok = application:stop(veche),
-    ?assertEqual({error, {not_started, veche}}, veche:start_child(job, child(b, fun veche_trees:obey/0))).
-
-%% Goal: neither a singleton's crashes nor the steward's reach another. Method: cause both beside a sound one.
-singleton_crashes_alone() ->
-    {ok, Sound} = veche:start_child(sound, child(a, fun veche_trees:obey/0)),
-    expect([campaign, sound]),
-    {Child, Term} = run(sound, 1, a),
-    Fails = #{id => b, start => {erlang, error, [boom]}},
-    {ok, _} = veche:start_child(#{name => job, child => Fails, crash_pause => 0}),
-    lists:foreach(fun crash/1, lists:seq(2, 30)),
-    expect([campaign, job]),
-    ok = veche:stop_child(job),
-    expect([withdraw, job]),
-    {ok, _} = veche:start_child(job, Fails),
-    crash(31),
-    expect([campaign, job]),
-    ok = veche:stop_child(job),
-    ?assert(is_process_alive(Child) andalso veche:valid(Term)),
-    exit(whereis(veche_steward), kill),
-    veche_fake:accept(),
-    expect([campaign, sound]),
-    ?assert(is_process_alive(Sound)).
-
-%% Goal: a child may call stop_child on its own name. Method: it is killed in that call, and the name is free.
-singleton_stops_itself() ->
-    {ok, Candidate} = veche:start_child(job, (child(a, fun() -> veche:stop_child(job) end))#{shutdown => 1}),
-    veche_trees:watch(Candidate),
-    expect([campaign, job]),
-    elect(job, 1, ?HOUR),
-    left(job, 1),
-    ?assertEqual(shutdown, reason(Candidate)).
 
 %% Goal: status always answers. Method: ask a steward that answers, a suspended owner, and no application.
 status_needs_no_steward() ->

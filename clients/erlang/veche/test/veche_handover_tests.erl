@@ -28,10 +28,10 @@ all_test_() ->
 
 %% Goal: in each planned end, promises extend the term and its writes are sent. Method: a worker below a supervisor lingers.
 planned_end_keeps_the_term() ->
-    Stays = fun() -> expect([done, job, 1]), veche:stop_child(job), expect([withdraw, job]) end,
+    Stays = fun() -> expect([done, job, 1]), veche_trees:stop_child(job), expect([withdraw, job]) end,
     lists:foreach(
         fun({End, Released}) ->
-            {ok, _} = veche:start_child(job, supervisor([child(a, fun veche_trees:linger/0)])),
+            {ok, _} = veche_trees:start_child(job, supervisor([child(a, fun veche_trees:linger/0)])),
             expect([campaign, job]),
             elect(job, 1, ?HOUR),
             Child = started(a),
@@ -51,8 +51,8 @@ planned_end_keeps_the_term() ->
         [
             {fun() -> send([yield, job, 1]) end, Stays},
             {fun() -> veche:resign(job) end, Stays},
-            {fun() -> veche:stop_child(job) end, fun() -> left(job, 1) end},
-            {fun() -> application:stop(veche) end, fun() -> left(job, 1) end}
+            {fun() -> veche_trees:stop_child(job) end, fun() -> left(job, 1) end},
+            {fun() -> application:stop(veche) end, fun() -> left(job, 1), veche_trees:stop_child(job) end}
         ]
     ).
 

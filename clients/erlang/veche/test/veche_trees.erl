@@ -5,6 +5,7 @@
 
 -export([suite/1, tree/2, supervisor/1, candidate/1, start_candidate/1, child/2, obey/0, linger/0, stubborn/0]).
 -export([run/3, started/1, watch/1, reason/1, left/2, until/1, init/1, worker/2]).
+-export([start_child/1, start_child/2, stop_child/1]).
 
 -include("veche_test.hrl").
 
@@ -44,6 +45,17 @@ candidate(Child) ->
     put(tree, Candidate),
     expect([campaign, job]),
     Candidate.
+
+%% @doc Starts a candidate below a supervisor that outlives the caller, and restarts nothing.
+start_child(Name, Child) ->
+    start_child(#{name => Name, child => Child}).
+
+start_child(Options) ->
+    Spec = veche:child_spec(maps:merge(#{crash_pause => 1000}, Options)),
+    supervisor:start_child(kernel_safe_sup, Spec#{restart => temporary}).
+
+stop_child(Name) ->
+    supervisor:terminate_child(kernel_safe_sup, {veche, Name}).
 
 start_candidate(Child) ->
     #{start := {M, F, A}} = veche:child_spec(job, Child),

@@ -4,13 +4,15 @@ defmodule Demo do
 
   def start(_type, _args) do
     mailer = if file = System.get_env("MAILS"), do: mail_once(file)
-    children = [{:veche, name: :job, child: Demo.Job}, {Task, fn -> serve(mailer) end}]
+    tenants = if System.get_env("TENANTS"), do: Demo.Tenant.children(), else: []
+    children = tenants ++ [{:veche, name: :job, child: Demo.Job}, {Task, fn -> serve(mailer) end}]
     Supervisor.start_link(children, strategy: :one_for_one)
   end
 
   defp mail_once(file) do
     mail = {Task, fn -> File.write!(file, "#{node()}\n", [:append]) end}
-    {:ok, candidate} = :veche.start_child(name: :mailing, child: mail, once: true)
+    {:ok, supervisor} = DynamicSupervisor.start_link(strategy: :one_for_one)
+    {:ok, candidate} = DynamicSupervisor.start_child(supervisor, {:veche, name: :mailing, child: mail, once: true})
     candidate
   end
 
@@ -19,7 +21,10 @@ defmodule Demo do
     {:ok, port} = :gen_tcp.listen(4000, [:binary, active: false, packet: :line, reuseaddr: true])
 
     for {:ok, socket} <- Stream.repeatedly(fn -> :gen_tcp.accept(port) end) do
-      with {:ok, line} <- :gen_tcp.recv(socket, 0), do: :gen_tcp.send(socket, inspect(answer(line, mailer)))
+      with {:ok, line} <- :gen_tcp.recv(socket, 0) do
+        :gen_tcp.send(socket, inspect(answer(line, mailer), printable_limit: :infinity))
+      end
+
       :gen_tcp.close(socket)
     end
   end
@@ -28,6 +33,7 @@ defmodule Demo do
   defp answer("ready\n", _), do: :veche.ready()
   defp answer("lock\n", _), do: with({:ok, :held} <- :veche.with_lock(:probe, fn -> :held end, 15_000), do: :ok)
   defp answer("mailed\n", mailer), do: if(Process.alive?(mailer), do: :queued, else: :ok)
+  defp answer(line, _), do: Demo.Tenant.answer(String.split(line))
 end
 
 defmodule Demo.Job do
@@ -53,5 +59,5 @@ defmodule Demo.Job do
   end
 
   # All machines share the kernel's monotonic clock.
-  defp now, do: System.convert_time_unit(:erlang.system_info(:os_monotonic_time_source)[:time], :native, :nanosecond)
+  def now, do: System.convert_time_unit(:erlang.system_info(:os_monotonic_time_source)[:time], :native, :nanosecond)
 end
