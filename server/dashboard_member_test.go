@@ -86,20 +86,23 @@ func TestLook_ShowsLocks(t *testing.T) {
 		for i, lease := range []store.Lease{29, 30, 28, 27, 26} {
 			stand("a/b", fmt.Sprint("n", i), lease)
 		}
-		stand("a", "узел\n"+strings.Repeat("я", 1<<15), 30)
+		stand("a", "узел\n"+strings.Repeat("я", 1<<15)+"-7", 30)
 		stand("a", "\xff", 28)
 		put("host/1", "secret", 30)
 		put("a/0", "secret", 0)
 		look := func() (l LookReport) {
 			_, text := r.ask("GET", r.clientURL(api.LookPath), "")
-			if strings.Contains(text, "secret") || len(text) > 20_000 {
+			if strings.Contains(text, "secret") || len(text) > 30_000 {
 				t.Errorf("the look shows a value, or too much: %.20000s", text)
 			}
 			return decode[LookReport](t, text)
 		}
 		want := []QueueReport{
-			{Name: "a", Lease: "1e", Waiting: 1, Value: "узел?" + strings.Repeat("я", monitor.KeyShown-5) + "…", Token: 7, Next: [3]string{"?"}},
 			{Name: "a/b", Lease: "1d", Waiting: 4, Value: "n0", Token: 2, Next: [3]string{"n1", "n2", "n3"}},
+			{
+				Name: "a", Lease: "1e", Waiting: 1, Token: 7, Next: [3]string{"?"},
+				Value: "узел?" + strings.Repeat("я", 55) + "…" + strings.Repeat("я", 58) + "-7",
+			},
 		}
 		if l := look(); l.Leases != 5 || !slices.Equal(l.Queues, want) || l.QueuesCut {
 			t.Errorf("%+v", l.LeasesReport)
@@ -108,11 +111,11 @@ func TestLook_ShowsLocks(t *testing.T) {
 		for i := range 10_000 {
 			stand(fmt.Sprint("many/", i), strings.Repeat("v", 1000), 26)
 		}
-		if l := look(); len(l.Queues) != monitor.LookQueuesMax || !l.QueuesCut || l.Queues[0] != want[1] {
+		if l := look(); len(l.Queues) != monitor.LookQueuesMax || !l.QueuesCut || l.Queues[0] != want[0] {
 			t.Errorf("of many: %+v", l.LeasesReport)
 		}
 		stand("many", "its range has too many keys", 25)
-		if l := look(); len(l.Queues) != monitor.LookQueuesMax-1 || l.Queues[1].Name != "many/0" {
+		if l := look(); len(l.Queues) != monitor.LookQueuesMax || l.Queues[1].Name != "many/0" {
 			t.Errorf("with a queue that cannot be read: %+v", l.LeasesReport)
 		}
 	})

@@ -78,7 +78,7 @@ type EventReport struct {
 // LeasesReport is what clients hold by their leases.
 type LeasesReport struct {
 	Leases int `json:"leases"` // their number
-	// Queues are locks and elections, in order of their names. QueuesCut reports whether there
+	// Queues are locks and elections, the oldest first. QueuesCut reports whether there
 	// may be more.
 	Queues    []QueueReport `json:"queues,omitempty"`
 	QueuesCut bool          `json:"queues_cut,omitempty"`

@@ -2,8 +2,8 @@ package monitor
 
 import (
 	"cmp"
+	"maps"
 	"slices"
-	"unicode/utf8"
 
 	"veche/internal/rules/election"
 	"veche/internal/service/api"
@@ -22,7 +22,7 @@ func (s *Monitor) readLeases() (r api.LeasesReport) {
 	return r
 }
 
-// leasesReport returns the locks and elections with the first names. It leaves out a queue that
+// leasesReport returns the locks and elections that have lasted longest. It leaves out a queue that
 // it cannot read to its end, since any key may be the oldest.
 func leasesReport(s *store.Store) api.LeasesReport {
 	r := api.LeasesReport{Leases: s.LeaseCount()}
@@ -39,10 +39,10 @@ func leasesReport(s *store.Store) api.LeasesReport {
 	return r
 }
 
-// queueNames finds locks and elections by the form of their keys, and reports whether there may
-// be more.
+// queueNames finds locks and elections by the form of their keys. Those with the oldest keys come first, so that short
+// locks displace no election. It also reports whether there may be more.
 func queueNames(s *store.Store) (names []string, cut bool) {
-	seen := 0
+	seen, since := 0, map[string]store.Revision{}
 	for kv := range s.LeaseKeys {
 		if seen++; seen > lookLeaseKeysMax {
 			cut = true
@@ -51,11 +51,12 @@ func queueNames(s *store.Store) (names []string, cut bool) {
 		if len(kv.Key) > lookKeyMax {
 			cut = true
 		} else if name, ok := election.NameOf(string(kv.Key), int64(kv.Lease)); ok {
-			names = append(names, name)
+			since[name] = min(cmp.Or(since[name], kv.CreateRevision), kv.CreateRevision)
 		}
 	}
-	slices.Sort(names)
-	names = slices.Compact(names)
+	names = slices.SortedFunc(maps.Keys(since), func(a, b string) int {
+		return cmp.Or(cmp.Compare(since[a], since[b]), cmp.Compare(a, b))
+	})
 	return names[:min(len(names), LookQueuesMax)], cut || len(names) > LookQueuesMax
 }
 
@@ -80,10 +81,10 @@ func queueReport(s *store.Store, name string, budget *int) (api.QueueReport, boo
 		return r, false
 	}
 	first := oldest[0]
-	r.Name, r.Lease, r.Waiting = shortKey([]byte(name)), leaseName(first.Lease), r.Waiting-1
-	r.Value, r.Token = shortValue(valueOf(s, first)), int64(first.CreateRevision)
+	r.Name, r.Lease, r.Waiting = shortText(name), leaseName(first.Lease), r.Waiting-1
+	r.Value, r.Token = shortText(valueOf(s, first)), int64(first.CreateRevision)
 	for i, kv := range oldest[1:] {
-		r.Next[i] = shortValue(valueOf(s, kv))
+		r.Next[i] = shortText(valueOf(s, kv))
 	}
 	return r, true
 }
@@ -92,13 +93,4 @@ func queueReport(s *store.Store, name string, budget *int) (api.QueueReport, boo
 func valueOf(s *store.Store, kv *store.KeyValue) []byte {
 	kv, _ = s.Loaded(kv)
 	return kv.Value
-}
-
-// shortValue returns the beginning of a value as printable text.
-func shortValue(value []byte) string {
-	head := string(value[:min(len(value), keyBytesShown+1)])
-	if utf8.RuneCountInString(head) > KeyShown {
-		return api.CleanText(head, KeyShown) + "…"
-	}
-	return api.CleanText(head, KeyShown)
 }

@@ -28,10 +28,10 @@ const (
 	// queues, and lookKeyMax the length of each: about a millisecond, in which nothing is applied.
 	lookQueueKeysMax = 10_000
 	lookKeyMax       = 2 << 10
-	LookQueuesMax    = 20
+	LookQueuesMax    = 100
 	lookLeaseKeysMax = 2000
 	// LookCommandMax is the largest command that is decoded to show its key. KeyShown
-	// limits the length of a key or value in runes, keyBytesShown in bytes.
+	// limits the length of a key in runes, keyBytesShown in bytes.
 	LookCommandMax = 64 << 10
 	KeyShown       = 40
 	keyBytesShown  = 4 * KeyShown

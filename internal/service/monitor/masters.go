@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"time"
+	"unicode/utf8"
 
 	"veche/internal/rules/chronicle"
 	"veche/internal/service"
@@ -38,13 +39,16 @@ func (s *Monitor) masters(ctx context.Context) *api.MastersReport {
 	return r
 }
 
-// shortText returns the beginning of a user's text, made printable.
-func shortText(text string) string {
-	clean := []rune(api.CleanText(text, textShown+1))
-	if len(clean) > textShown {
-		clean[textShown] = '…'
+// shortText returns a user's text, made printable. A long one loses its middle, since the names of two
+// candidates usually differ at one of their ends.
+func shortText[T string | []byte](text T) string {
+	const half, endBytes = textShown / 2, utf8.UTFMax * (textShown + 1)
+	head := []rune(api.CleanText(string(text[:min(len(text), endBytes)]), textShown+1))
+	if len(head) <= textShown {
+		return string(head)
 	}
-	return string(clean)
+	tail := []rune(api.CleanText(string(text[max(0, len(text)-endBytes):]), endBytes))
+	return string(head[:half]) + "…" + string(tail[len(tail)-half:])
 }
 
 // recentTerms is what the dashboard shows of the history of masters, as this member has it.
@@ -79,7 +83,7 @@ func (s *Monitor) readTerms() recentTerms {
 	r := recentTerms{read: time.Now(), since: map[presentTerm]int64{}, changes: masterChanges(terms)}
 	for _, t := range terms {
 		if t.Reason == "" {
-			r.since[presentTerm{shortKey([]byte(t.Election)), t.Token}] = t.Since
+			r.since[presentTerm{shortText(t.Election), t.Token}] = t.Since
 		}
 	}
 	return r

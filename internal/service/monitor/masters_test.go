@@ -29,7 +29,7 @@ func TestMasterChanges_PairsTheTermsOfAnElection(t *testing.T) {
 		{"many", slices.Repeat(terms{term("job", "a", 1, 1, chronicle.Died)}, 100),
 			"1 a> died;" + strings.Repeat("1 a>a died;", lookChangesMax-1)},
 		{"a user's text", terms{term("job", strings.Repeat("\n", 999), 1, 0, "")},
-			"1 >" + strings.Repeat("?", textShown) + "… ;"},
+			"1 >" + strings.Repeat("?", textShown/2) + "…" + strings.Repeat("?", textShown/2) + " ;"},
 	} {
 		var got strings.Builder
 		for _, m := range masterChanges(c.terms) {
