@@ -218,7 +218,8 @@ type changeWaiter struct {
 func (a *changeWaiter) Done(res replica.Result) {
 	w := a.world
 	if res.Err != nil {
-		w.record(&Record{Kind: RecordNote, Node: raft.NodeID(a.node + 1), Note: name(a.node) + " does not change the members: " + res.Err.Error()})
+		w.record(&Record{Kind: RecordNote, Node: raft.NodeID(a.node + 1), Err: res.Err,
+			Note: name(a.node) + " does not change the members: " + res.Err.Error()})
 		return
 	}
 	w.changed++

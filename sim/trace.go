@@ -40,6 +40,7 @@ type Record struct {
 	A, B    uint64
 	Event   raft.Event
 	Note    string
+	Err     error // why a change of the members has failed
 }
 
 // trace keeps the last records and a running hash of all of them.

@@ -1,7 +1,7 @@
 // Browser is a test layer, not a library: the dashboard of real servers, and of
 // clusters that a test stages, in a real Chromium.
 //
-//	go test -tags browser -v ./test/browser
+//	make test-browser
 //
 // It needs Chromium and fails without it. Pictures of the page, light and dark,
 // are left in a folder that the test prints; VECHE_ARTIFACTS names another one.

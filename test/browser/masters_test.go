@@ -32,10 +32,10 @@ func TestPage_CrownsTheMaster(t *testing.T) {
 	c.Add("app2").Elect(at, "--ttl=10m").Work("job")
 	b := open(t)
 	b.visit(origin + "/")
-	b.awaitMasters(`^app1\|20[-\d]+ [:\d]+\napp1 became master of job with token \d+\.$`)
+	b.awaitMasters(`^app1\|20[-\d]+ [:\d]+ [-+][:\d]+\napp1 became master of job with token \d+\.$`)
 	b.awaitHealth("good", "app2", "Raft’s leader")
 	first.Leave()
-	b.awaitMasters(`^app2\|20[-\d]+ [:\d]+\napp2 became master of job with token \d+\..*The term of app1 ended: \w`)
+	b.awaitMasters(`^app2\|20[-\d]+ [:\d]+ [-+][:\d]+\napp2 became master of job with token \d+\..*The term of app1 ended: \w`)
 	if js[bool](b, `document.getElementById("figure5").textContent.includes("♛")`) {
 		t.Error("Raft's leader has a crown")
 	}

@@ -1,8 +1,11 @@
 package model
 
 import (
+	"cmp"
+	"errors"
 	"strings"
 
+	"veche/internal/consensus/replica"
 	"veche/raft"
 	"veche/sim"
 )
@@ -90,15 +93,30 @@ func (s *Session) see(r *sim.Record) {
 		s.answered(r)
 	case sim.RecordNote:
 		if r.Node != 0 { // of a change of the members
-			h := happening{what: wasAnswered, kind: "refused", node: r.Node, index: r.Index, text: "change"}
-			if r.A == 1 {
-				h.kind = "done"
-			}
-			s.tell(h)
+			kind, reason := outcomeOf(r.Err)
+			s.tell(happening{what: wasAnswered, kind: kind, reason: reason, node: r.Node, index: r.Index, text: "change"})
 		}
 	case sim.RecordFault:
 		s.struck(r.Note)
 	}
+}
+
+// outcomeOf returns how a change of the members has ended, and the reason of a refusal.
+func outcomeOf(err error) (kind, reason string) {
+	refusal, refused := errors.AsType[*replica.RefusedError](err)
+	switch {
+	case err == nil:
+		return "done", ""
+	case refused:
+		return "refused", cmp.Or(refusal.Reason, raft.ReasonNotReady).Word()
+	case errors.Is(err, replica.ErrNoLeader):
+		return "refused", raft.ReasonNoLeader.Word()
+	case errors.Is(err, replica.ErrRemoved):
+		return "refused", raft.ReasonRemoved.Word()
+	case errors.Is(err, replica.ErrFresh):
+		return "refused", raft.ReasonFresh.Word()
+	}
+	return "unknown", ""
 }
 
 func (s *Session) answered(r *sim.Record) {

@@ -3,7 +3,7 @@
 
 import { json } from "./files.js";
 import { lang, t } from "./words.js";
-import { el } from "./dom.js";
+import { $, el } from "./dom.js";
 import { box } from "./more.js";
 import { eyes, telling } from "./story.js";
 
@@ -72,9 +72,9 @@ export function after(id, all) {
  * @param {string} now the one that is played
  * @param {(id: string) => void} open
  * @param {() => void} recording opens one
- * @param {() => void} find looks for a run
+ * @param {Record<string, () => void>} ways what else may be done, by the key of its text
  */
-export async function sceneMenu(all, now, open, recording, find) {
+export async function sceneMenu(all, now, open, recording, ways) {
   const texts = new Map(
     await Promise.all(
       all.map(async (s) => /** @type {[string, Telling]} */ ([s.id, await telling(s.id)])),
@@ -121,19 +121,11 @@ export async function sceneMenu(all, now, open, recording, find) {
     parts.push(el("h3", {}, t("ui.group." + g)), el("div", { className: "cards" }, ...cards));
   }
   const row = ofRecording(() => d.close(), recording);
-  row.prepend(
-    el(
-      "button",
-      {
-        click: () => {
-          d.close();
-          find();
-        },
-      },
-      t("ui.find"),
-    ),
+  const way = (/** @type {[string, () => void]} */ [key, go]) => [
+    el("button", { "data-way": key, click: () => (d.close(), go()) }, t(key)),
     " ",
-  );
+  ];
+  row.prepend(...Object.entries(ways).flatMap(way));
   const d = box(t("ui.scenes"), row, ...parts);
   /** @type {HTMLElement|null} */ (d.querySelector("[aria-current=true]"))?.focus();
 }
@@ -236,6 +228,11 @@ export async function help(recording) {
   const d = box(
     t("ui.help"),
     el("p", {}, t("ui.help.about")),
+    el(
+      "p",
+      {},
+      $("manual").href ? el("a", { href: $("manual").href }, t("ui.manual")) : t("ui.manual.where"),
+    ),
     keyList(),
     el(
       "details",

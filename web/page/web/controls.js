@@ -85,10 +85,21 @@ export class Panels {
 
   /** Shows all panels, or again only those that the story has come to. */
   all() {
-    const root = document.documentElement.classList;
-    if (this.alone) return this.show("");
-    if (root.contains("talk")) root.toggle("wide");
-    else if (this.told) kept.set("all", kept.get("all") ? "" : "yes");
+    const root = document.documentElement.classList,
+      folded = panels().filter((p) => p.classList.contains("folded")),
+      more = this.alone !== "" || folded.length > 0; // then the key does not take panels away
+    for (const p of folded) p.classList.remove("folded");
+    if (root.contains("talk")) root.toggle("wide", more || !root.contains("wide"));
+    else if (this.told) kept.set("all", more || !kept.get("all") ? "yes" : "");
+    this.show("");
+  }
+
+  /** Brings in the reasons for the votes, once one is cast. @param {import("./types.js").Happening[]} all @param {number} heard */
+  voted(all, heard) {
+    const p = $("p-events").classList;
+    if (!this.told || p.contains("came")) return;
+    if (!all.some((h) => h.n < heard && /^vote_(granted|refused)$/.test(h.kind))) return;
+    p.add("came");
     this.apply();
   }
 
@@ -160,6 +171,7 @@ function splitter(e, name, value, unit, changed) {
   const root = document.documentElement.style;
   const set = (/** @type {number} */ v) => {
     root.setProperty(name, v.toFixed(1) + unit);
+    e.setAttribute("aria-valuenow", String(Math.round(unit === "%" ? v : (100 * v) / innerHeight)));
     kept.set(name, v.toFixed(1) + unit);
     changed();
   };
@@ -276,6 +288,7 @@ function listen(c) {
     if (!blank.hidden || (c.talking() && (e.code === "Period" || e.code === "KeyB"))) {
       blank.hidden = !blank.hidden;
     } else if (e.key === "?") c.help();
+    else if (e.code === "Escape" && document.fullscreenElement) document.exitFullscreen();
     else if (e.code === "Escape") c.talking() ? c.present() : c.panel("");
     else {
       const f = (e.shiftKey ? shifted : codes)[e.code];
@@ -313,17 +326,12 @@ export function connect(m) {
   };
   const theme = () => m.theme(document.documentElement.dataset.theme === "dark" ? "light" : "dark");
   const present = async () => (await m.speaker()).set(!m.presenter?.on);
-  const free = async () =>
-    m.run.refuse?.() ||
-    (await import("./boxes.js")).freeForm((nodes, seed, settings) =>
-      m.begin(link({ scene: "free", nodes, seed, settings })),
-    );
   on("play", () => m.play());
   on("forward", forward);
   on("back", back);
   on("start", start);
   on("scene", () => m.menu());
-  on("free", free);
+  on("free", () => m.free());
   on(
     "seed",
     () =>

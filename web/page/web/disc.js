@@ -351,6 +351,7 @@ export class Disc {
   /** @param {Server} s @param {Scene} c @param {string} as */
   told(s, c, as) {
     if (as === "unknown") return s.age ? c.t("node.old", { s: s.age / 1000 }) : "";
+    if (as === "gone") return ""; // the disc says so
     if (s.fault) return s.fault;
     if (as === "lost" || s.standing !== "admitted")
       return c.t("node." + (as === "lost" ? "lost" : s.standing));

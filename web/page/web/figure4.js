@@ -232,7 +232,7 @@ export class Figure4 extends Drawing {
     const plan = this.code_ ? ours : paper,
       f = (this.f = clamp(
         Math.min(w / plan.size, (h * 50) / plan.size / 18.5),
-        this.em * 0.6,
+        Math.min(this.em * 0.6, 7),
         this.em * (still ? 9 : 1.5),
       ));
     this.root.replaceChildren();
@@ -353,7 +353,7 @@ export class Figure4 extends Drawing {
             class: "v-credit",
             x: w - f * 0.4,
             y: h - f * 0.4,
-            "font-size": Math.max(f * 0.72, this.em * 0.6),
+            "font-size": Math.max(f * 0.72, Math.min(f, this.em * 0.6)),
           },
           this.root,
         ),

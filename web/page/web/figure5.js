@@ -64,6 +64,7 @@ export class Figure5 extends Drawing {
     const grid = make("g", undefined, svg),
       bars = make("g", undefined, svg),
       tops = make("g", undefined, svg),
+      gaps = make("g", undefined, svg),
       marks = make("g", undefined, svg),
       names = make("g", undefined, svg);
     this.ticks = new Pool(() => kit(grid, "v-tick", { line: "line", text: "text" }));
@@ -87,6 +88,7 @@ export class Figure5 extends Drawing {
         edge: "line.v-gap",
       }),
     );
+    this.gaps = new Pool(() => kit(gaps, "", { rect: "rect", text: "text.v-barword" }));
     this.marks = new Pool(() => kit(marks, "v-mark", { sign: "path", title: "title" }));
     this.rows = new Pool(() => kit(names, "", { text: "text.v-name" }));
     this.all = make("text", { class: "v-small" }, names);
@@ -202,6 +204,7 @@ export class Figure5 extends Drawing {
     }
     this.drawTop(h, plan, anew);
     this.drawRows(h, plan, anew);
+    this.drawGaps(h, plan);
     this.drawNow(h, plan);
     const shown = this.from + "," + this.reach + "," + this.left + "," + w;
     if (shown !== this.shown) {
@@ -342,12 +345,36 @@ export class Figure5 extends Drawing {
         class: nobody ? "v-barword v-on" : "v-barword",
         fill: nobody ? null : ink(a.term),
       };
-      write(it.note, one ? full : two ? full.slice(0, cut) : "");
-      write(it.note2, two ? full.slice(cut + 1) : "");
+      const half = wide(full, f, bold) / 2,
+        covered = h.gaps?.some((g) => this.x(g.from) < at.x + half && this.x(g.to) > at.x - half);
+      write(it.note, covered ? "" : one ? full : two ? full.slice(0, cut) : "");
+      write(it.note2, two && !covered ? full.slice(cut + 1) : "");
       set(it.note, { ...at, y: mid + f * (two ? -0.22 : 0.36) });
       set(it.note2, { ...at, y: mid + f * 0.98 });
     }
     if (anew) this.tops.end();
+  }
+
+  /** Covers the top row while nobody led, and all rows while nothing was seen. @param {History} h @param {ReturnType<Figure5["plan"]>} p */
+  drawGaps(h, p) {
+    this.gaps.begin();
+    for (const gap of h.gaps ?? []) {
+      const x = this.edge(gap.from),
+        width = this.edge(gap.to) - x;
+      if (width <= 0) continue;
+      const it = this.gaps.get(gap.as + gap.from),
+        height = gap.as === "unseen" ? p.marks - p.head - this.unit * 0.5 : p.top,
+        text = this.t("figure5." + gap.as);
+      set(it.g, { class: "v-" + gap.as });
+      set(it.rect, { x, y: p.head - 1, width, height: height + 2 });
+      write(it.text, wide(text, p.small, 700) < width - 4 ? text : "");
+      set(it.text, {
+        x: x + width / 2,
+        y: p.head + height / 2 + p.small * 0.36,
+        "font-size": p.small,
+      });
+    }
+    this.gaps.end();
   }
 
   /** Where a moment is, but not outside of what is seen. @param {number} at */

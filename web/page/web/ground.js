@@ -540,7 +540,7 @@ export class Clients {
       square = f * 2,
       size = f * 0.84,
       max = Math.min(f * 8.8, room.w * 0.35) - f * 2.5,
-      clients = s.clients.slice(0, room.narrow ? 3 : 6).filter((c) => places.has(c.server)),
+      clients = s.clients.slice(0, room.narrow ? 4 : 6).filter((c) => places.has(c.server)),
       cut = new Set(s.links.filter((l) => l.cut).map((l) => l.from + ">" + l.to));
     const key = clients.length
       ? [room.w, room.h, f, clients.map((c) => c.id + ">" + c.server), ...cut].join() +

@@ -42,12 +42,12 @@ export const link = (known) => ({
 
 /**
  * Reads a link. A part that makes no sense is named in bad, and left out.
- * @param {string} hash of the address, with or without "#"
+ * @param {string} hash of the address, with or without "#"; of several, as after one was appended, the last counts
  * @returns {Link}
  */
 export function read(hash) {
   const l = link();
-  for (const part of hash.replace(/^#/, "").split("&")) {
+  for (const part of hash.replace(/^.*(#|%23(?=s=))/, "").split("&")) {
     if (!part) continue;
     const i = part.indexOf("=");
     const key = i < 0 ? part : part.slice(0, i);
@@ -126,6 +126,9 @@ export function write(l) {
   if (l.build) parts.push("b=" + safe(l.build));
   return "#" + parts.join("&");
 }
+
+/** The setting that lets free play grow to seven servers, or by two, up to nine. @param {number} nodes */
+export const spares = (nodes) => "spares " + Math.min(Math.max(2, 7 - nodes), 9 - nodes);
 
 /** The text that begin of the core takes. @param {Link} l */
 export const beginning = (l) =>

@@ -9,7 +9,7 @@ import "./figure5.js";
 import { ms } from "./matrix.js";
 import { $, cell, el, localize, kept } from "./dom.js";
 import * as words from "./words.js";
-import { Reel, Recording, chatter, lasting, lines, oldAfter } from "./recording.js";
+import { Reel, Recording, chatter, lines, oldAfter } from "./recording.js";
 import { Faults } from "./faults.js";
 import { build } from "./files.js";
 import { addTraffic } from "./traffic.js";
@@ -17,6 +17,8 @@ import { bestInformed, condition, health, knowsMasters, unknownHealth } from "./
 import { showHealth, showSpace } from "./console.js";
 import { leaderSign } from "./look.js";
 import { showMasterChanges, showMasters } from "./masters.js";
+import { dateHealth, showBadge, showBanner, showTitle, troubles } from "./notices.js";
+import { dated, timeOfDay } from "./times.js";
 import { drawTree, listenToTree, showTree } from "./tree.js";
 
 const { t, say, setLang, has } = words;
@@ -29,6 +31,9 @@ const stroke = 50,
   span = 60_000;
 /** What is older than so many ms is told as old. */
 const lostAfter = 2500;
+/** How often ages are looked at, and for how long the refusal of a file is shown, in ms. */
+const agesEvery = 125,
+  refusedFor = 15_000;
 
 /** Whether the page stands alone: then it only opens recordings. */
 const alone = location.pathname.endsWith("/replay.html");
@@ -46,7 +51,8 @@ const page = {
   /** ms of the moment that is shown; -1: the newest */ at: -1,
   view: 0,
   selected: 0,
-  picked: false,
+  /** the key of the text that says why a file was not opened */ refusal: "",
+  refusing: 0,
   /** when the newest frame was made, on the page's own clock */ made: 0,
   /** the page's clock at the reel's time 0, by the frame that was quickest to come */ zero: Infinity,
   /** ms without a frame in which this page itself was not held up */ quiet: 0,
@@ -80,17 +86,18 @@ const here = () => [...page.reel.names].find(([, name]) => name === page.viewer)
 /** Draws all of it. */
 function show() {
   const { reel } = page,
-    at = moment();
+    at = moment(),
+    point = standpoint(at);
   page.shown = performance.now();
   page.fresh = false;
-  badge(at);
-  if (!reel.frames.length) return;
+  showBadge(point);
+  if (!reel.frames.length) return showBanner(point, [], page.refusal);
   faults.aim();
   const s = (page.state = reel.state(at, page.view));
   if (!s.servers.some((v) => v.id === page.selected))
     page.selected = here() || s.servers[0]?.id || 0;
   views(s);
-  $("own").hidden = !here(); // the demo's page is no member's
+  $("own").hidden = !here() || !!page.recording; // the demo's page is no member's
   draw(s);
   document.body.classList.toggle("many", s.servers.length > 5);
   const merged = page.view ? reel.state(at) : s;
@@ -100,32 +107,38 @@ function show() {
   const to = Math.max(at, Math.min(reel.end, at + span / 2)),
     from = Math.max(to - span, Math.min(to - span / 4, reel.first() - 1000));
   Object.assign($("figure5"), {
-    history: page.at < 0 ? { ...h, end: Math.min(at, reel.end + lasting) } : h,
+    history: page.at < 0 ? reel.historyUpTo(at, point.silent > 0) : h,
     now: at,
     span: { from, to },
     state: s,
     selected: page.selected,
   });
   $("matrix").show(reel, at);
-  members(merged, at);
+  members(merged, at, point.ago);
   const informed = bestInformed(reel.frame(at).members);
-  const unheard = silence(at) > 0 || $("badge").dataset.as === "lost";
+  const unheard = point.silent > 0 || point.as === "late" || point.as === "lost";
   showMasters(
     informed?.look,
-    !unheard && !!leader(merged) && knowsMasters(informed, reel.frame(at).members),
+    !unheard &&
+      !point.unheard &&
+      !!leader(merged) &&
+      knowsMasters(informed, reel.frame(at).members),
   );
   showMasterChanges(informed?.look.master_changes ?? []);
   showSpace(informed?.look.status.limits ?? []);
   showTree(informed?.look.status.zookeeper, !page.recording && !!here());
-  showHealth(
-    unheard ? unknownHealth() : health(reel, merged, quorum(merged), merged.leaderless > oldAfter),
-  );
+  const verdict = unheard
+    ? unknownHealth()
+    : health(reel, merged, quorum(merged), merged.leaderless > oldAfter);
+  showHealth(dateHealth(point, verdict));
+  const own = merged.servers.find((v) => v.id === page.selected);
+  showTitle(point, reel.name(page.selected), roleName(own ? as(own) : "unknown"));
   facts(reel.frame(at), merged, at);
   gauges(merged, at);
-  banner(merged, silence(at));
+  showBanner(point, troubles(reel, merged, quorum(merged)), page.refusal);
   elections(at);
   events();
-  $("when").textContent = reel.wall(at).toLocaleTimeString(words.lang);
+  $("when").textContent = dated(point.when);
 }
 
 /** Draws the ring, which moves between two frames. @param {LiveState} s */
@@ -133,29 +146,22 @@ function draw(s) {
   Object.assign($("cluster"), { selected: page.selected, state: s });
 }
 
-/** @param {number} at */
-function badge(at) {
-  const b = $("badge"),
-    old = performance.now() - page.made;
-  const [as, text] =
-    alone && !page.recording
-      ? ["wait", t("live.badge.alone")]
-      : page.recording
-        ? ["rec", t("live.badge.rec", { name: page.recording.name })]
-        : !page.reel.frames.length
-          ? ["wait", t("live.badge.wait")]
-          : page.at >= 0
-            ? ["past", t("live.badge.past", { ago: ms(page.reel.end - at, words) })]
-            : old > lostAfter
-              ? [
-                  "lost",
-                  t(page.quiet > lostAfter ? "live.badge.lost" : "live.badge.late", {
-                    ago: ms(old, words),
-                  }),
-                ]
-              : ["live", t("live.badge.live")];
-  b.dataset.as = as;
-  if (b.textContent !== text) b.textContent = text;
+/** How a moment relates to the present. @param {number} at @returns {import("./notices.js").Standpoint} */
+function standpoint(at) {
+  const { reel, recording } = page,
+    old = performance.now() - page.made,
+    follows = !recording && reel.frames.length > 0,
+    unheard = follows && old > lostAfter && page.quiet > lostAfter ? old : 0;
+  const now = unheard ? "lost" : old > lostAfter ? "late" : "live";
+  return {
+    as: recording ? "rec" : alone ? "alone" : !follows ? "wait" : page.at >= 0 ? "past" : now,
+    viewer: page.viewer,
+    when: reel.wall(at),
+    ago: follows && page.at >= 0 ? reel.end + old - at : 0,
+    old,
+    unheard,
+    silent: reel.frames.length ? silence(at) : 0,
+  };
 }
 
 /** Offers whose view there is. @param {LiveState} s */
@@ -173,8 +179,8 @@ function views(s) {
   box.value = String(page.view);
 }
 
-/** @param {LiveState} s @param {number} at */
-function members(s, at) {
+/** @param {LiveState} s @param {number} at @param {number} ago ms for which the page has been paused there */
+function members(s, at, ago) {
   const body = $("members"),
     lead = leader(s);
   while (body.childElementCount > s.servers.length) body.lastElementChild.remove();
@@ -220,7 +226,7 @@ function members(s, at) {
       row,
       8,
       m?.look
-        ? ms(Math.max(0, m.age_ms) + at - (page.reel.frame(at)?.at ?? at), words)
+        ? ms(Math.max(0, m.age_ms) + ago + at - (page.reel.frame(at)?.at ?? at), words)
         : t("live.never"),
     ).title = m?.trouble ? t("live.trouble." + m.trouble) : "";
     cell(row, 9, m?.client || t("live.unknown"));
@@ -324,7 +330,6 @@ function facts(f, state, at) {
   $("fault").hidden = !s.fault;
   $("fault").textContent = s.fault || "";
   $("version").textContent = "Veche " + s.version;
-  document.title = page.reel.name(page.selected) + " · " + roleName(as(v)) + " · Veche";
 }
 
 /** @param {any} s */
@@ -381,72 +386,6 @@ function quorum(s) {
     });
 }
 
-/** What a person should know before all else. @param {LiveState} s @param {number} silent ms for which nothing was heard: then it is all that is known */
-function banner(s, silent) {
-  document.body.classList.toggle("silent", silent > 0);
-  /** @type {string[][]} */
-  const says = silent
-    ? [
-        [
-          t("live.mute", { ago: ms(Math.floor(silent / 1000) * 1000, words) }),
-          t("live.mute.do", { name: page.viewer }),
-        ],
-      ]
-    : [];
-  if (!silent) troubles(s, says);
-  const key = says.flat().join("\n"),
-    box = $("banner");
-  if (box.dataset.key === key) return;
-  box.dataset.key = key;
-  box.hidden = !says.length;
-  box.replaceChildren(
-    ...says.map(([first, ...rest]) =>
-      el("p", {}, el("strong", {}, first), ...rest.map((x) => " " + x)),
-    ),
-  );
-}
-
-/** What is wrong with the cluster, by what its members say. @param {LiveState} s @param {string[][]} says */
-function troubles(s, says) {
-  const names = (/** @type {number[]} */ ids) => ids.map((id) => page.reel.name(id)).join(", ");
-  const lost = s.leaderless > oldAfter; // who is not reached from here may still be led, and lead
-  for (const q of quorum(s))
-    if (lost && q.answer < q.need)
-      says.push([
-        t("live.quorum", { a: q.answer, b: q.of, need: q.need }),
-        t("live.quorum.do", { lost: names(q.lost), n: q.need - q.answer }),
-        t("live.quorum.last"),
-      ]);
-  const leaders = s.servers
-    .filter((v) => v.role === "leader" && v.up && !v.age)
-    .sort((a, b) => a.term - b.term);
-  if (leaders.length > 1) {
-    const same = new Set(leaders.map((v) => v.term)).size < leaders.length;
-    says.push([
-      t("live.leaders", {
-        list: leaders.map((v) => t("live.leaders.one", { name: v.name, term: v.term })).join(", "),
-      }),
-      t(same ? "live.leaders.same" : "live.leaders.safe", {
-        term: leaders[leaders.length - 1].term,
-      }),
-    ]);
-  }
-  for (const d of page.reel.differences(s.now))
-    says.push(
-      d.from.name
-        ? [
-            t("live.differs.two", { name: d.member.name, from: d.from.name, index: d.index }),
-            t("live.differs.two.do"),
-          ]
-        : [t("live.differs", { name: d.member.name, index: d.index }), t("live.differs.do")],
-    );
-  if (!says.length && lost)
-    says.push([
-      t("live.leaderless", { ago: ms(Math.floor(s.leaderless / 1000) * 1000, words) }),
-      t("live.leaderless.do"),
-    ]);
-}
-
 /** @param {number} at */
 function elections(at) {
   const all = page.reel.elections(at).slice(0, 6),
@@ -477,15 +416,7 @@ function elections(at) {
   );
 }
 
-/** @param {number} at */
-function wall(at) {
-  const d = page.reel.wall(at);
-  return (
-    d.toTimeString().slice(0, 8) +
-    (words.lang === "ru" ? "," : ".") +
-    String(d.getMilliseconds()).padStart(3, "0")
-  );
-}
+const wall = (/** @type {number} */ at) => dated(page.reel.wall(at), true);
 
 /** @type {Record<string, string>} what an event means for the cluster */
 const tones = {};
@@ -575,6 +506,7 @@ async function speak(/** @type {string} */ l) {
   $("lang").textContent = words.lang === "ru" ? "EN" : "RU";
   $("lang").title = t("live.lang");
   for (const id of ["cluster", "logs", "figure4", "figure5", "matrix"]) $(id).words = words;
+  $("filter").placeholder = t("live.leases.filter");
   faults.localize();
   drawTree();
   show();
@@ -604,7 +536,7 @@ function hand() {
   const tab = window.open($("model").href + "#recording");
   if (tab)
     handed.set(tab, {
-      recording: new Blob(lines(reel, page.recording?.name ?? viewer)),
+      recording: new Blob(lines(reel, viewer)),
       at: reel.wall(from).getTime(),
     });
 }
@@ -615,28 +547,25 @@ async function load(file) {
     page.recording = await Recording.from(file);
     page.reel = page.recording.reel;
     page.view = page.selected = 0;
-    $("view").dataset.key = $("events").dataset.key = "";
+    page.refusal = $("view").dataset.key = $("events").dataset.key = "";
+    $("name").textContent = page.viewer = page.recording.name;
     page.source?.close();
     faults.hide();
-    const box = $("banner");
     seek(page.recording.start);
-    box.hidden = false;
-    box.dataset.key = "recording";
-    box.replaceChildren(el("p", {}, el("strong", {}, t("live.rec")), " " + t("live.rec.noBranch")));
   } catch (e) {
     const key = /** @type {Error} */ (e).message;
-    $("banner").replaceChildren(
-      el("p", {}, el("strong", {}, t(has(key) ? key : "live.rec.notOne"))),
-    );
-    $("banner").hidden = false;
+    page.refusal = has(key) ? key : "live.rec.notOne";
+    clearTimeout(page.refusing);
+    page.refusing = window.setTimeout(() => ((page.refusal = ""), show()), refusedFor);
+    show();
   }
 }
 
-/** Back to what happens now. */
-function live() {
+/** What the badge does: it pauses the page, goes back to the present, or closes a recording. */
+function toggle() {
   if (alone && !page.recording) return $("file").click();
   if (page.recording) return location.reload();
-  seek(-1);
+  seek(page.at < 0 ? page.reel.end - 1 : -1);
 }
 
 const faults = new Faults(
@@ -647,8 +576,8 @@ const faults = new Faults(
 );
 
 function listen() {
-  $("figure5").clock = (/** @type {number} */ at) => page.reel.wall(at).toTimeString().slice(0, 8);
-  $("badge").onclick = live;
+  $("figure5").clock = (/** @type {number} */ at) => timeOfDay(page.reel.wall(at));
+  $("badge").onclick = toggle;
   $("view").onchange = () => {
     page.view = Number($("view").value);
     show();
@@ -684,7 +613,9 @@ function listen() {
   $("file").onchange = () => {
     const f = $("file").files[0];
     if (f) load(f);
+    $("file").value = ""; // so that the same file can be chosen again
   };
+  $("filter").oninput = show;
   dark.addEventListener("change", dress);
   document.addEventListener("pick", (e) => {
     page.selected = /** @type {CustomEvent} */ (e).detail.server;
@@ -713,19 +644,15 @@ function listen() {
       )?.click();
     if (
       /** @type {HTMLElement} */ (e.target).closest(
-        "input, select, textarea, #p-tree, v-cluster, v-figure5",
+        "input, select, textarea, .scroll, #p-tree, v-cluster, v-figure5",
       ) ||
       e.ctrlKey ||
       e.metaKey ||
       e.altKey
     )
       return;
-    if (e.key === "ArrowLeft" || e.key === "ArrowRight")
-      seek(Math.max(0, moment() + (e.key === "ArrowLeft" ? -1000 : 1000)));
-    else if (e.key === "End") live();
-    else if (e.key === " " && /** @type {HTMLElement} */ (e.target).tagName !== "BUTTON")
-      seek(page.at < 0 ? page.reel.end - 1 : -1);
-    else return;
+    if (e.key !== "ArrowLeft" && e.key !== "ArrowRight") return; // the other keys scroll
+    seek(Math.max(0, moment() + (e.key === "ArrowLeft" ? -1000 : 1000)));
     e.preventDefault();
   });
   document.addEventListener("visibilitychange", () => {
@@ -735,6 +662,7 @@ function listen() {
 
 /** Follows the cluster through the server whose page this is. */
 function follow() {
+  if (page.recording) return;
   const source = (page.source = new EventSource("cluster"));
   const data = (/** @type {Event} */ e) => JSON.parse(/** @type {MessageEvent} */ (e).data);
   source.addEventListener("hello", (e) => {
@@ -745,7 +673,7 @@ function follow() {
     faults.offer(h.faults);
   });
   source.onerror = () => {
-    if (source.readyState === EventSource.CLOSED && !page.recording) setTimeout(follow, 3000);
+    if (source.readyState === EventSource.CLOSED) setTimeout(follow, 3000);
   }; // refused: too many pages look
   source.addEventListener("events", (e) => page.reel.tell(data(e)));
   source.addEventListener("frame", (e) => {
@@ -757,19 +685,25 @@ function follow() {
   });
 }
 
-/** Draws the newest frame, however many have come meanwhile; lets the ring move between two, and ages grow when none come. */
+/** Draws the newest frame, however many have come meanwhile, and lets the ring move between two. */
 function tick() {
   const now = performance.now();
-  page.quiet += Math.min(now - page.ticked, 100);
-  page.ticked = now;
   if (page.at < 0 && !page.recording) {
-    if (page.fresh || (page.state && now - page.shown >= 1000)) show();
+    if (page.fresh) show();
     else if (page.state && !still.matches && now - page.drawn >= stroke) {
       page.drawn = now;
       draw((page.state = page.reel.state(moment(), page.view)));
     }
   }
   requestAnimationFrame(tick);
+}
+
+/** Lets ages grow while no frame is drawn. Unlike tick, it also runs in a hidden tab, whose title can be seen. */
+function age() {
+  const now = performance.now();
+  page.quiet += Math.min(now - page.ticked, document.hidden ? 1000 : agesEvery + 50);
+  page.ticked = now;
+  if (page.state && !page.recording && now - page.shown >= 2 * agesEvery) show();
 }
 
 dress();
@@ -780,4 +714,5 @@ if (alone) {
   $("own").hidden = true;
   $("model").href = "./";
 } else follow();
+setInterval(age, agesEvery);
 requestAnimationFrame(tick);

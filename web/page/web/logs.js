@@ -229,12 +229,12 @@ export class Logs extends Drawing {
       list = s.servers.filter((v) => v.part !== "unused"),
       n = Math.max(1, list.length);
     const head = em * 1.25,
-      row = clamp((this.room.h - head) / n, em * 2.1, em * 5),
+      row = clamp((this.room.h - head) / n, em * 1.1, em * 5),
       h = row * 0.7;
     this.sheet.size(w, Math.max(this.room.h, Math.ceil(head + row * n)));
     set(this.back, { width: w, height: this.sheet.h });
-    const size = Math.min(em, row * 0.4),
-      small = Math.min(em * 0.74, row * 0.26);
+    const size = Math.min(em, Math.max(row * 0.4, em * 0.75)),
+      small = Math.min(em * 0.74, Math.max(row * 0.26, em * 0.55));
     this.left = Math.min(
       w * 0.3,
       Math.max(
@@ -249,9 +249,10 @@ export class Logs extends Drawing {
     );
     const last = 1 + list.reduce((m, v) => Math.max(m, v.last), s.commit),
       room = w - this.left - 4;
-    const least = Math.max(em * 1.9, h * 0.95);
+    const whole = room / last >= em * 1.25, // narrow columns are better than a log without its beginning
+      least = whole ? Math.min(room / last, em * 1.9) : Math.max(em * 1.9, h * 0.95);
     this.column = clamp(room / last, Math.min(least, room), Math.max(least, em * 5.2));
-    const fits = Math.max(1, Math.floor(room / this.column));
+    const fits = Math.max(1, Math.floor(room / this.column + 1e-6));
     this.end = Math.max(1, last - fits + 1);
     this.start = this.follow ? this.end : clamp(this.start, 1, this.end);
     const from = Math.floor(this.start),
@@ -333,7 +334,7 @@ export class Logs extends Drawing {
     set(it.hit, { x: 0, y: y, width: this.left, height: row });
     write(it.name, name + (v.up ? "" : " ✕"));
     set(it.name, { x: 4, y: y + h * 0.5, "font-size": size });
-    write(it.note, clip(this.told(v), small, this.left - 6));
+    write(it.note, row < small * 3.4 ? "" : clip(this.told(v), small, this.left - 6));
     set(it.note, { x: 4, y: y + h * 0.5 + small * 1.25, "font-size": small });
     show(it.crown, as === "leader");
     set(it.crown, {

@@ -2,9 +2,10 @@
 // and why that changed. Names and values are users' text, and never become markup.
 
 import { $, cell, el } from "./dom.js";
+import { dated } from "./times.js";
 import { has, lang, t } from "./words.js";
 
-/** A lock or an election; older members and recordings have no value, token and next.
+/** A lock or an election; older recordings have no value, token and next.
  * @typedef {{name: string, lease: string, waiting: number, value?: string, token?: string, next?: string[],
  *   master?: boolean, since_ms?: number}} Queue */
 
@@ -14,16 +15,23 @@ import { has, lang, t } from "./words.js";
  * @param {boolean} led whether the cluster serves, and that look is current
  */
 export function showMasters(look, led) {
-  const all = look?.queues ?? [],
+  const known = look?.queues ?? [],
+    wanted = $("filter").value.trim().toLowerCase(),
+    all = known.filter((q) =>
+      [q.name, q.value, ...(q.next ?? [])].some((x) => x?.toLowerCase().includes(wanted)),
+    ),
     body = $("queues");
   $("p-leases").hidden = look?.leases === undefined; // older recordings have none
   if (look?.leases === undefined) return;
   body.classList.toggle("stale", !led);
-  $("queues-note").textContent = !all.length
-    ? t("live.leases.none")
-    : led
-      ? ""
-      : t("live.leases.stale");
+  $("filter").hidden = known.length < 2 && !wanted;
+  $("queues-note").textContent = [
+    !known.length ? t("live.leases.none") : !all.length ? t("live.leases.unmatched") : "",
+    look.queues_cut && wanted ? t("live.leases.oldest", { n: known.length }) : "",
+    known.length && !led ? t("live.leases.stale") : "",
+  ]
+    .join(" ")
+    .trim();
   $("leased").textContent =
     t("live.leases.n", { n: look.leases }) + (look.queues_cut ? " " + t("live.leases.cut") : "");
   while (body.childElementCount > all.length) body.lastElementChild.remove();
@@ -33,7 +41,7 @@ export function showMasters(look, led) {
     );
   all.forEach((q, i) => {
     const row = body.children[i],
-      since = q.since_ms ? dated(q.since_ms) : "";
+      since = q.since_ms ? dated(new Date(q.since_ms)) : "";
     row.classList.toggle("rules", led && !!q.master);
     [q.name, q.value ?? "", since, q.token ?? "", q.lease, q.waiting, successors(q)].forEach(
       (x, k) => cell(row, k, x),
@@ -63,7 +71,7 @@ export function showMasterChanges(all) {
       el(
         "li",
         { className: c.unplanned ? "bad" : "" },
-        el("time", {}, dated(c.at_ms)),
+        el("time", {}, dated(new Date(c.at_ms))),
         el("p", {}, el("b", {}, outcome(c)), c.reason ? " " + cause(c) : ""),
       ),
     ),
@@ -82,6 +90,3 @@ function cause(c) {
   const why = c.detail ? `${kind} (${c.detail})` : kind;
   return t("live.change.ended", { name: c.from || "–", why });
 }
-
-/** A local date and time. @param {number} at Unix ms */
-const dated = (at) => new Date(at).toLocaleString("sv"); // Swedish has the order of ISO 8601

@@ -3,6 +3,7 @@
 
 import { say, t } from "./words.js";
 import { $, el, clock } from "./dom.js";
+import { changesOf } from "./members.js";
 import { chief } from "./run.js";
 import "./more.js";
 
@@ -29,7 +30,7 @@ $("menu").addEventListener("keydown", (/** @type {KeyboardEvent} */ e) => {
   const to = { ArrowDown: i + 1, ArrowUp: i - 1 + all.length, Home: 0, End: all.length - 1 }[e.key];
   e.stopPropagation(); // whatever it is, the page does not see it
   if (e.key === "Enter" || e.key === " ") return;
-  if (to !== undefined) all[to % all.length].focus();
+  if (to !== undefined) all[to % all.length]?.focus();
   else if (e.key === "Escape" || e.key === "Tab") close();
   else return;
   e.preventDefault();
@@ -46,15 +47,16 @@ const item = (key, p, ...lines) => ({ label: t("menu." + key, p), lines });
 /** What one may do to a server. @param {State} s @param {Server} v @param {number} value @returns {Item[]} */
 function ofServer(s, v, value) {
   const n = v.name;
-  const lead = chief(s);
-  const at = "@" + (lead ?? v).name;
   if (v.part === "unused") return [item("join", { n }, "join " + n)];
+  if (v.part === "gone") return changesOf(s, v);
   if (!v.up)
     return [
       item("restart", { n }, "restart " + n),
       item("wipe", { n }, "wipe " + n),
       item("wipe-restart", { n }, "wipe " + n, "restart " + n),
       ...all(s, false, "start", "start"),
+      null,
+      ...changesOf(s, v),
     ];
   /** @type {Item[]} */
   const items = [
@@ -70,7 +72,8 @@ function ofServer(s, v, value) {
     item("deaf", {}, "cut *>" + n),
     item("mute", {}, "cut " + n + ">*"),
     item("alone", {}, "cut *>" + n + " " + n + ">*"),
-    item("heal", {}, "heal"),
+    ...healing(s),
+    item("slow-disk", {}, "slow-disk " + n + " 400ms"),
   ];
   if (v.role === "leader") {
     items.push(null);
@@ -78,29 +81,11 @@ function ofServer(s, v, value) {
       if (x.id !== v.id && x.up && v.voters.includes(x.id))
         items.push(item("transfer", { to: x.name }, "transfer " + x.name + " @" + n));
   }
-  items.push(null);
-  if (v.learner) items.push(item("promote", {}, "change promote " + n + " " + at));
-  else items.push(item("demote", {}, "change demote " + n + " " + at));
-  items.push(
-    item("remove", {}, "change remove " + n + " " + at),
-    item("slow-disk", {}, "slow-disk " + n + " 400ms"),
-  );
-  for (const x of s.servers) {
-    if (x.part === "unused") items.push(item("join", { n: x.name }, "join " + x.name));
-    else if (
-      lead &&
-      x.part === "in" &&
-      !lead.voters.includes(x.id) &&
-      !lead.learners.includes(x.id)
-    ) {
-      items.push(
-        item("add-learner", { n: x.name }, "change add-learner " + x.name + " " + at),
-        item("add-voter", { n: x.name }, "change add-voter " + x.name + " " + at),
-      );
-    }
-  }
-  return items;
+  return [...items, null, ...changesOf(s, v)];
 }
+
+/** @param {State} s @returns {Item[]} nothing if the network is whole */
+const healing = (s) => (s.links.length ? [item("heal", {}, "heal")] : []);
 
 /** One thing done to all servers that run, or to all that do not. @param {State} s @param {boolean} up @param {string} key @param {string} word @returns {Item[]} */
 function all(s, up, key, word) {
@@ -108,14 +93,14 @@ function all(s, up, key, word) {
   return who.length ? [item(key, {}, word + " " + who.join(" "))] : [];
 }
 
-/** @param {string} a @param {string} b @returns {Item[]} */
-const ofLink = (a, b) => [
+/** @param {State} s @param {string} a @param {string} b @param {boolean} faulty @returns {Item[]} */
+const ofLink = (s, a, b, faulty) => [
   item("cut-both", {}, `cut ${a}>${b} ${b}>${a}`),
   item("cut-one", { a, b }, `cut ${a}>${b}`),
   item("cut-one", { a: b, b: a }, `cut ${b}>${a}`),
   item("slow", {}, `slow-link ${a}>${b} 100ms`, `slow-link ${b}>${a} 100ms`),
-  item("heal-link", {}, `heal ${a}>${b} ${b}>${a}`),
-  item("heal", {}, "heal"),
+  ...(faulty ? [item("heal-link", {}, `heal ${a}>${b} ${b}>${a}`)] : []),
+  ...healing(s),
 ];
 
 /** @param {number} id @param {boolean} held @returns {Item[]} */
@@ -139,13 +124,17 @@ export function openMenu(aim, host) {
   let title = t("menu.everything");
   /** @type {Item[]} */
   let items = [
-    item("heal", {}, "heal"),
+    ...healing(s),
     ...all(s, false, "start", "start"),
     ...all(s, true, "power-all", "power-cut"),
   ];
   if (aim.kind === "server" && v) [title, items] = [v.name, ofServer(s, v, host.value)];
-  if (aim.kind === "link")
-    [title, items] = [name(aim.from) + " – " + name(aim.to), ofLink(name(aim.from), name(aim.to))];
+  if (aim.kind === "link") {
+    const ends = [aim.from, aim.to],
+      faulty = s.links.some((l) => ends.includes(l.from) && ends.includes(l.to));
+    title = name(aim.from) + " – " + name(aim.to);
+    items = ofLink(s, name(aim.from), name(aim.to), faulty);
+  }
   if (aim.kind === "message" && f)
     [title, items] = [
       t("menu.message", { a: name(f.from), b: name(f.to) }),
@@ -160,19 +149,21 @@ export function openMenu(aim, host) {
         item("get-at", { n: x.name }, "get x @" + x.name),
       ]);
   }
-  show(aim, title, items, host);
+  const gone = aim.kind === "server" && v?.part === "gone";
+  show(aim, title, items, host, t(gone ? "menu.gone" : "menu.hover"));
 }
 
-/** @param {Aim} aim @param {string} title @param {Item[]} items @param {Host} host */
-function show(aim, title, items, host) {
+/** @param {Aim} aim @param {string} title @param {Item[]} items @param {Host} host @param {string} hint */
+function show(aim, title, items, host, hint) {
   const m = $("menu");
-  const aside = el("aside", { "aria-live": "polite" }, t("menu.hover"));
+  const aside = el("aside", { "aria-live": "polite" }, hint);
   let wait = 0;
   /** @type {Item} */ let tapped = null; // a finger cannot hover: its first tap shows, the second does
-  const list = el("div", { className: "items" }, el("h3", {}, title));
-  for (const it of items) {
+  const list = el("div", { className: "items", role: "menu", "aria-label": title });
+  list.append(el("h3", { role: "presentation" }, title));
+  for (const [k, it] of items.entries()) {
     if (!it) {
-      list.append(el("hr"));
+      if (items[k + 1]) list.append(el("hr"));
       continue;
     }
     const look = () => {
@@ -213,7 +204,7 @@ function show(aim, title, items, host) {
   m.hidden = false;
   m.style.left = Math.max(8, Math.min(aim.x, innerWidth - m.offsetWidth - 8)) + "px";
   m.style.top = Math.max(8, Math.min(aim.y, innerHeight - m.offsetHeight - 8)) + "px";
-  list.querySelector("button")?.focus();
+  (list.querySelector("button") ?? m).focus();
 }
 
 /** Two seconds ahead, in a few sentences. @param {HTMLElement} aside @param {string[]} lines @param {Host} host */

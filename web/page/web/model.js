@@ -4,7 +4,7 @@ import * as words from "./words.js";
 import { Core } from "./core.js";
 import { module, build } from "./files.js";
 import { Run, Flag, chief, halfWay, measure, measures } from "./run.js";
-import { link, read, write, beginning } from "./links.js";
+import { link, read, write, beginning, spares } from "./links.js";
 import { $, icon, clock, kept, localize, toast } from "./dom.js";
 import { Story, Line, telling, eyes } from "./story.js";
 import { connect, Panels } from "./controls.js";
@@ -28,6 +28,8 @@ const readingTime = 36; // ms a letter, while a visitor only watches
 
 /** @param {any} e why something that was asked for is not there @returns {string} what to say */
 const failed = (e) => t("ui.fail", { why: String(e?.message ?? e) });
+
+const joint = (/** @type {State} */ s) => Boolean(chief(s)?.outgoing.length);
 
 /** Moves the bar that is shown until the first scene is open. @param {number} share */
 const arriving = (share) => $("loading-bar")?.setAttribute("value", String(share));
@@ -93,6 +95,25 @@ export class Model {
     return this.selected || chief(this.state)?.id || 1;
   }
 
+  /** Whether the story has a further beat. */
+  get ahead() {
+    const { beat, left, failed } = this.state,
+      beats = this.info?.beats ?? [];
+    return beats.length > 0 && beat !== beats.at(-1) && !left && !failed;
+  }
+
+  /** The caption of a beat. @param {string} beat @returns {string|undefined} */
+  caption(beat) {
+    const { seed, without } = this.link,
+      varied = seed !== null || without.length > 0 || this.run.branch.actions.length > 0;
+    return (varied && this.telling.varied?.[beat]) || this.telling.beats[beat];
+  }
+
+  /** Begins the scene again, with its own rules and random numbers. */
+  asTold() {
+    this.begin(link({ scene: this.link.scene }));
+  }
+
   /** Something else is to be shown: what lies over the scene goes with it. @returns {number} of this opening */
   leave() {
     $("toast").hidden = $("menu").hidden = true;
@@ -109,6 +130,8 @@ export class Model {
       this.warn("ui.bad.scene", { scene: l.scene }, 9000);
       l = link({ scene: firstScene });
     }
+    if (l.scene === "free" && !l.settings.length && !l.actions.length)
+      l = { ...l, settings: [spares(l.nodes)] };
     const kind = l.without.length || scene?.without.length ? "lab" : "model";
     let program;
     try {
@@ -144,7 +167,8 @@ export class Model {
     $("odds")?.remove();
     this.line.said = "";
     this.selected = 0;
-    this.panels.begin(Boolean(this.info?.beats.length && !this.info.beside.length));
+    const story = this.info?.beats.length && !this.info.beside.length;
+    this.panels.begin(Boolean(story) && !l.actions.length); // a branch needs its lanes
     this.story.clear();
     if (l.scene === "free" && !l.actions.length) this.run.act("start");
     if (l.actions.length || l.at !== null) await (await import("./wind.js")).wind(this, l);
@@ -235,7 +259,9 @@ export class Model {
       if (h.what === "lost") $("cluster").note(h);
     if (flags & Flag.beat || s.now > this.target || s.now < this.target - 1) this.target = s.now;
     if (s.broken.length > was.broken.length) this.pause();
-    else if (s.failed || (s.ended && !was.ended && !s.left)) this.pause();
+    else if ((s.failed && !was.failed) || (s.ended && !was.ended && !s.left)) this.pause();
+    else if (this.stops && !this.ahead && joint(s) && !joint(was))
+      this.pause(); // it lasts only a moment
     else if (flags & Flag.beat) {
       if (this.watching) this.read();
       else if (this.stops) this.pause();
@@ -267,6 +293,12 @@ export class Model {
   /** To the next beat: on the first call by playing, on the second at once. @param {number} way */
   beat(way) {
     this.touched();
+    if (way > 0 && !this.run.refuse && !this.ahead) {
+      if (this.info && !this.state.ended && !this.state.left && !this.state.failed)
+        return this.playing || this.play(); // the script has a few last steps, and then it pauses
+      this.pause();
+      return this.warn("ui.beat.last", {}, 4000);
+    }
     if (way > 0 && !this.playing && !this.run.refuse) {
       this.stops = true;
       $("stops").checked = true;
@@ -358,7 +390,7 @@ export class Model {
 
   /** @param {Happening} h @returns {string} */
   tell(h) {
-    if (h.what === "beat") return this.telling.beats[h.text] ?? h.text;
+    if (h.what === "beat") return this.caption(h.text) ?? h.text;
     return words.say(h, (id) => this.state.servers.find((s) => s.id === id)?.name ?? "S" + id);
   }
 
@@ -398,6 +430,9 @@ export class Model {
     s = this.side?.follow(s) ?? s;
     const beside = this.beside && this.second?.beside(this.beside);
     this.line.show(s);
+    this.panels.voted(this.run.branch.happenings, this.run.heard);
+    $("start").disabled = $("back").disabled = !this.run.refuse && s.now === 0 && s.steps === 0;
+    $("beat-prev").hidden = $("beat-next").hidden = !this.run.refuse && !this.info;
     const told = $("events").offsetParent, // asked before anything is drawn, or all would be laid out twice
       f5 = $("figure5").offsetParent && $("figure5");
     for (const e of this.elements.filter((e) => e.id === "promises" || e.offsetParent)) {
@@ -472,6 +507,7 @@ export class Model {
   /** Marks the page while rules are left out: at once, and in words as soon as they are there. */
   async stripes() {
     const { without } = this.state;
+    words.leaveOut(without);
     $("stripes").hidden = !without.length;
     document.documentElement.classList.toggle("modified", without.length > 0);
     if (without.length) (await import("./lab.js")).stripes(without);
@@ -526,7 +562,14 @@ export class Model {
       this.link.scene,
       (id) => this.begin(link({ scene: id })),
       () => this.recording(),
-      () => this.find(),
+      { "ui.free": () => this.free(), "ui.lab": () => this.lab(), "ui.find": () => this.find() },
+    );
+  }
+
+  async free() {
+    if (this.run.refuse?.()) return;
+    (await import("./boxes.js")).freeForm((nodes, seed, settings) =>
+      this.begin(link({ scene: "free", nodes, seed, settings: [...settings, spares(nodes)] })),
     );
   }
 

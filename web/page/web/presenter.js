@@ -24,7 +24,6 @@ export class Presenter {
   constructor(changed) {
     this.changed = changed;
     this.began = 0;
-    this.opened = -Infinity; // when the notes were: a browser may leave the full screen for them, and the talk goes on
     /** @type {Page|null} */
     this.page = null;
     /** @type {number} */
@@ -33,14 +32,6 @@ export class Presenter {
     channel?.addEventListener(
       "message",
       (e) => e.data === "hello" && this.page && channel.postMessage(this.page),
-    );
-    document.addEventListener(
-      "fullscreenchange",
-      () =>
-        !document.fullscreenElement &&
-        this.on &&
-        performance.now() > this.opened + 2000 &&
-        this.set(false),
     );
   }
 
@@ -77,7 +68,6 @@ export class Presenter {
   /** Opens the notes window. */
   notes() {
     this.began ||= Date.now();
-    this.opened = performance.now();
     window.open(location.href.replace(/#.*/, "") + "#notes", "veche-notes", "width=900,height=700");
   }
 }

@@ -29,7 +29,7 @@ export class Promises extends Drawing {
     super();
     this.row = document.createElement("div");
     this.row.className = "v-promises";
-    this.row.setAttribute("role", "list");
+    this.row.setAttribute("role", "group");
     this.more = document.createElement("details");
     this.more.className = "v-more";
     this.sum = document.createElement("summary");
@@ -39,7 +39,7 @@ export class Promises extends Drawing {
     /** @type {{chip: HTMLElement, name: string, short: string}[]} */
     this.chips = chips.map(([short, name]) => {
       const chip = document.createElement("span");
-      chip.setAttribute("role", "listitem");
+      chip.setAttribute("role", "img");
       this.more.before(chip);
       return { chip, name, short };
     });
@@ -47,7 +47,7 @@ export class Promises extends Drawing {
     this.also.className = "v-broken v-also";
     this.also.tabIndex = 0;
     this.also.hidden = true;
-    this.also.setAttribute("role", "listitem");
+    this.also.setAttribute("role", "img");
     this.more.before(this.also);
     this.parts = [this.row];
     this.more.addEventListener("toggle", async () => {
@@ -80,9 +80,10 @@ export class Promises extends Drawing {
     const key = words.lang + s.broken.map((b) => b.promise + b.how).join();
     if (key === this.shown) return;
     this.shown = key;
-    const how = new Map(s.broken.map((b) => [b.promise, b.how]));
+    const how = new Map(s.broken.map((b) => [b.promise, words.breach(b.how)]));
     for (const b of s.broken)
-      if (under[b.promise] && !how.has(under[b.promise])) how.set(under[b.promise], b.how);
+      if (under[b.promise] && !how.has(under[b.promise]))
+        how.set(under[b.promise], words.breach(b.how));
     for (const { chip, name, short } of this.chips) {
       const bad = how.get(name),
         full = words.promise(name);

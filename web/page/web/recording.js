@@ -23,6 +23,8 @@ export const flying = 700;
 export const oldAfter = 2000;
 /** For so long after a frame the cluster is drawn as it went on from there; later only as it was, since silence of the page tells nothing of the members. */
 export const lasting = 1000;
+/** A longer time between two frames was not seen. A recording keeps one frame a second. */
+const unseenAfter = 2500;
 const eventsMax = 4000,
   pointsMax = 3000,
   linesMax = 100_000,
@@ -52,6 +54,7 @@ export class Reel {
     /** @type {Map<number, Point[]>} */ this.points = new Map();
     /** @type {Set<string>} */ this.known = new Set();
     /** @type {any[]} events whose members no frame has named yet */ this.early = [];
+    /** @type {import("./types.js").Gap[]} in order */ this.gaps = [];
     this.zero = 0; // the time of the first frame
     this.end = 0;
     this.n = 0;
@@ -97,6 +100,7 @@ export class Reel {
     }
     if (fresh.length) this.short = shortened(this.names);
     if (fresh.length) this.tell(this.early.splice(0));
+    if (before) this.noteGap(before, frame);
     for (const m of frame.members) {
       share(m.look, before?.members.find((b) => b.id === m.id)?.look);
       this.note(this.id(m.id), m, frame.at);
@@ -104,6 +108,22 @@ export class Reel {
     this.frames.push(frame);
     this.end = frame.at;
     this.thin();
+  }
+
+  /** Records the time between two frames if it was not seen, or had no leader. @param {Frame} a @param {Frame} b */
+  noteGap(a, b) {
+    const led = (/** @type {Frame} */ f) =>
+      f.members.some((m) => !m.trouble && m.look?.status.leader?.name && !m.look.status.fault);
+    const unseen = b.at - a.at > unseenAfter,
+      last = this.gaps.at(-1);
+    if (unseen) {
+      this.gaps.push({ from: a.at, to: b.at, as: "unseen" });
+      for (const [id, all] of this.points)
+        this.point(id, { at: a.at, as: "unknown", term: all.at(-1)?.term ?? 0 });
+    } else if (led(a) || led(b)) return;
+    else if (last?.as === "leaderless" && last.to === a.at) last.to = b.at;
+    else this.gaps.push({ from: a.at, to: b.at, as: "leaderless" });
+    if (this.gaps[0].to < b.at - keep) this.gaps.shift();
   }
 
   /** Drops what is old: a frame a second is left of what is older than a minute. */
@@ -586,7 +606,14 @@ export class Reel {
         what: e.kind === "started" ? "restart" : "transfer",
         text: this.name(e.node),
       }));
-    return { rows, marks, end: this.end };
+    return { rows, marks, gaps: this.gaps, end: this.end };
+  }
+
+  /** The history until the present. @param {number} now @param {boolean} silent whether frames are missing @returns {History} */
+  historyUpTo(now, silent) {
+    const h = this.history;
+    if (!silent) return { ...h, end: Math.min(now, this.end + lasting) };
+    return { ...h, end: now, gaps: [...this.gaps, { from: this.end, to: now, as: "unseen" }] };
   }
 
   /** A time as the clock on the wall had it. @param {number} at */

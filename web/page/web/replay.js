@@ -4,7 +4,8 @@
 
 import { style } from "./files.js";
 import { Recording, chatter } from "./recording.js";
-import { lang, has, setLang, t } from "./words.js";
+import { day, timeOfDay, zone } from "./times.js";
+import { has, setLang, t } from "./words.js";
 import { $, el, localize, toast, wall } from "./dom.js";
 import { link } from "./links.js";
 import { addTraffic } from "./traffic.js";
@@ -203,13 +204,13 @@ export class Replay {
   /** What the texts about it need. */
   #facts() {
     const { reel, start, end, name } = this.recording;
-    const at = (/** @type {number} */ ms) => time(reel.wall(ms), false);
+    const at = (/** @type {number} */ ms) => timeOfDay(reel.wall(ms), false);
     const names = [...reel.names.keys()].sort((a, b) => a - b).map((id) => reel.name(id));
     return {
       names: names.slice(0, 5).map(brief).join(", ") + (names.length > 5 ? " …" : ""),
       viewer: brief(name || "?"),
       from: at(start),
-      to: at(end),
+      to: at(end) + " " + zone(reel.wall(end)),
       date: day(reel.wall(start)),
     };
   }
@@ -262,17 +263,8 @@ function become(v, h) {
   Object.assign(v, { role, term: h.term, confirmed: false, ballots: [] });
 }
 
-/** The day, as it is written in every language. @param {Date} d */
-const day = (d) =>
-  [d.getFullYear(), d.getMonth() + 1, d.getDate()].map((n) => String(n).padStart(2, "0")).join("-");
-
 /** A name in a sentence: of the longest its beginning. @param {string} name */
 const brief = (name) => (name.length > nameMax ? name.slice(0, nameMax - 1) + "…" : name);
-
-/** The time of day, to the ms where that can be seen. @param {Date} d @param {boolean} exact */
-const time = (d, exact) =>
-  d.toTimeString().slice(0, 8) +
-  (exact ? (lang === "ru" ? "," : ".") + String(d.getMilliseconds()).padStart(3, "0") : "");
 
 /** What is called otherwise while a recording is shown: which text, then, and else. @returns {[HTMLElement, string, string, string][]} */
 const labels = () => [
@@ -301,9 +293,9 @@ function show(m, r) {
   $("gauge").before(el("span", { id: "recorded", role: "status" }));
   for (const [e, what, key] of labels()) e.dataset[what] = key;
   localize();
-  wall.clock = (at) => time(reel.wall(at), true);
+  wall.clock = (at) => timeOfDay(reel.wall(at), true);
   const f5 = $("figure5");
-  f5.clock = (/** @type {number} */ at) => time(reel.wall(at), f5.reach < 12_000);
+  f5.clock = (/** @type {number} */ at) => timeOfDay(reel.wall(at), f5.reach < 12_000);
   whole(start, end);
   m.run = /** @type {any} */ (r);
   m.info = undefined;

@@ -4,10 +4,12 @@
 import { json } from "./files.js";
 import * as words from "./words.js";
 import { $, el, clock, span } from "./dom.js";
+import { chief } from "./run.js";
 
 const { t, has } = words;
 
-/** @typedef {{title: string, about: string, beats: Record<string, string>, notes: Record<string, string>, tries: Record<string, string>, spread?: string}} Telling */
+/** varied has the captions for another run of the scene, without the times that were measured in its own.
+ * @typedef {{title: string, about: string, beats: Record<string, string>, notes: Record<string, string>, tries: Record<string, string>, varied?: Record<string, string>, spread?: string}} Telling */
 
 /** Times slow enough to watch. */
 export const eyes = ["election 150ms 300ms", "heartbeat 50ms", "wire 10ms 15ms", "fast off"];
@@ -51,10 +53,15 @@ export class Line {
     if (s.leaderless > 0 && s.now > s.leaderless)
       parts.push(t("ui.leaderless", { d: span(s.leaderless) }));
     if (s.stuck > 300) parts.push(t("ui.stuck", { d: span(s.stuck) }));
+    const lead = chief(s),
+      names = (/** @type {number[]} */ ids) => ids.map((id) => "S" + id).join(" ");
+    if (lead?.outgoing.length)
+      parts.push(t("ui.joint", { old: names(lead.outgoing), next: names(lead.voters) }));
     const text = parts.join(" · "),
       gauge = $("gauge");
     if (text === gauge.textContent) return;
     gauge.hidden = !text;
+    gauge.classList.toggle("joint", Boolean(lead?.outgoing.length)); // the simple view shows that too
     gauge.textContent = text;
   }
 
@@ -80,10 +87,10 @@ export class Line {
     const free = this.m.link.scene === "free";
     $("beat-count").textContent = beats.length ? n + " / " + beats.length : "";
     const text = s.failed
-      ? t("ui.failed", { why: s.failed })
+      ? t("ui.failed")
       : free
         ? t("ui.free.hint")
-        : (this.m.telling.beats[s.beat] ?? this.m.telling.about);
+        : (this.m.caption(s.beat) ?? this.m.telling.about);
     const own = b.actions.slice(b.own).map((a) => words.command(a.command));
     $("beat-text").textContent =
       s.left && !free && !s.failed ? t("ui.left", { what: own.slice(-2).join("; ") }) : text;
@@ -97,7 +104,7 @@ export class Line {
       count: n + " / " + beats.length,
       text,
       note: this.m.telling.notes[s.beat] ?? "",
-      next: this.m.telling.beats[beats[n]] ?? "",
+      next: this.m.caption(beats[n]) ?? "",
     });
   }
 
@@ -112,6 +119,8 @@ export class Line {
           "↩ " + t("ui.branch.back"),
         ),
       );
+    else if (s.failed)
+      kids.push(el("button", { click: () => this.m.asTold() }, "↩ " + t("ui.failed.back")));
     else if (!s.left) {
       for (const x of this.m.info?.tries ?? []) {
         if (x.beat !== s.beat) continue;

@@ -1,7 +1,8 @@
 // Shows ZooKeeper's tree and sessions, a page at a time and only when asked. Names and data become text, never markup.
 
 import { $, el } from "./dom.js";
-import { lang, t } from "./words.js";
+import { dated } from "./times.js";
+import { t } from "./words.js";
 import { size } from "./console.js";
 
 /** @typedef {{bytes: number, children: number, session?: string, ttl_ms?: number, container?: boolean}} Summary */
@@ -96,9 +97,7 @@ export function drawTree() {
     ...body,
     page?.unanswered ? note(t("live.zk.unanswered", { names: page.unanswered.join(", ") })) : "",
     pager(place, page),
-    page
-      ? el("p", { className: "hint" }, t("live.zk.hint", { time: at.toLocaleTimeString(lang) }))
-      : "",
+    page ? el("p", { className: "hint" }, t("live.zk.hint", { time: dated(at) })) : "",
   );
 }
 
@@ -132,7 +131,7 @@ function kind(n) {
 
 /** @param {string} path @param {any} n */
 function node(path, n) {
-  const date = (/** @type {number} */ ms) => (ms ? new Date(ms).toLocaleString(lang) : "–");
+  const date = (/** @type {number} */ ms) => (ms ? dated(new Date(ms)) : "–");
   /** @type {[string, ...(Node|string)[]][]} */
   const facts = [
     ["live.zk.kind", ...kind(n)],

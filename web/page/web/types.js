@@ -194,8 +194,12 @@
  * @typedef {Object} History
  * @property {{id:number, name:string, stretches:Stretch[]}[]} rows
  * @property {{at:number, what:string, text:string}[]} marks  crash, restart, split, heal, put, beat, commit …
+ * @property {Gap[]} [gaps]     only of a real cluster
  * @property {number} end       ms that are known
  */
+
+/** A time in which no member knew a leader, or of which nothing was seen.
+ * @typedef {{from: number, to: number, as: "leaderless"|"unseen"}} Gap */
 
 /**
  * What a run is asked that is a recording of a real cluster (replay.js).

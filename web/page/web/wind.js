@@ -1,6 +1,8 @@
 // Goes to where a link says: carries out what it has, in slices, so that the page
 // lives meanwhile, and says how far it has come.
 
+import { $ } from "./dom.js";
+
 /** @typedef {import("./model.js").Model} Model */
 /** @typedef {import("./run.js").Run} Run */
 /** @typedef {import("./links.js").Link} Link */
@@ -25,12 +27,15 @@ export async function wind(m, l) {
 
 /** Goes to a moment, unless another run is opened meanwhile. @param {Model} m @param {Run} run @param {number} at @param {number} all ms */
 async function goTo(m, run, at, all) {
+  let said = "";
   for (let was = -1; run === m.run && !run.main.reached(at) && run.state.steps > was;) {
     was = run.state.steps;
     run.on(at, { wall: slice });
     if (run.main.reached(at)) break;
-    m.warn("ui.winding", { percent: Math.floor((100 * run.state.now) / all) }, 1500);
+    await m.warn("ui.winding", { percent: Math.floor((100 * run.state.now) / all) }, 1500);
+    said = $("toast").textContent;
     await new Promise((next) => setTimeout(next, 9));
   }
+  if (said && $("toast").textContent === said) $("toast").hidden = true;
   if (run === m.run) run.seek(at);
 }

@@ -84,7 +84,27 @@ export function rpc(kind) {
 }
 
 /** Events whose sentence contains the reason. */
-const explained = new Set(["started", "truncated"]);
+const explained = new Set(["started", "truncated", "removed", "claimed"]);
+
+/** The rules that the shown run leaves out. A reason must not name one of them. @type {string[]} */
+let without = [];
+
+/** @param {string[]} rules */
+export const leaveOut = (rules) => (without = rules);
+
+/** Why a vote is granted: no rule speaks against it. @param {boolean} pre @param {Record<string, string|number>} p */
+function grounds(pre, p) {
+  const rules = [pre ? "checkquorum" : "one-vote-per-term", "election-restriction"];
+  const kept = rules.filter((rule) => !without.includes(rule)).map((rule) => t("why." + rule, p));
+  return ": " + (kept.join(t("why.and")) || t("why.none"));
+}
+
+/** How a promise was broken. The core tells that in English, so other languages get the servers that it names. @param {string} how */
+export function breach(how) {
+  if (lang === "en") return how;
+  const names = [...new Set(how.match(/\b[SC]\d+\b/g))];
+  return names.length ? t("say.concerns", { names: names.join(", ") }) : "";
+}
 
 /**
  * Tells what happened in one sentence without a full stop.
@@ -110,6 +130,7 @@ export function say(h, name = (id) => "S" + id) {
       let key = "event." + h.kind;
       if (h.peer && has(key + ".peer")) key += ".peer";
       if (h.reason && has(key + ".not")) key += ".not";
+      if (h.kind.endsWith("vote_granted")) return t(key, p) + grounds(h.kind.startsWith("pre_"), p);
       return t(has(key) ? key : "say.other", p) + (explained.has(h.kind) ? "" : because(h.reason));
     }
     case "did":
@@ -117,7 +138,9 @@ export function say(h, name = (id) => "S" + id) {
     case "asked":
       return t("say.asked", { ...p, text: request(h.text) });
     case "broken":
-      return t("say.broken", { text: promise(h.kind) + ": " + h.text });
+      return t("say.broken", {
+        text: [promise(h.kind), breach(h.text)].filter(Boolean).join(": "),
+      });
     case "beat":
       return h.text;
     case "answered":
