@@ -116,8 +116,13 @@ lab:
 ## run servers under network and disk faults; needs root and Elixir
 test-faults: bin/test/veche bin/test/veche-race bin/test/etcdctl
 	$(PREBUILT) $(TEST) -parallel 2 -tags faults -v -short ./test/faults ./test/volumes
-## test the model and the dashboard in Chromium
-test-browser: bin/test/veche ; $(PREBUILT) $(TEST) -p 1 -parallel 2 -tags browser -v ./test/browser ./web/figures
+AXE_VERSION = 4.14.1
+AXE_HOME = $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/veche-ci/axe-core-$(AXE_VERSION)
+AXE = $(AXE_HOME)/node_modules/axe-core/axe.min.js
+$(AXE): ; npm install --silent --no-save --prefix "$(AXE_HOME)" axe-core@$(AXE_VERSION)
+## test the model, the dashboard and the site in Chromium
+test-browser: bin/test/veche site $(AXE)
+	AXE_CORE="$(AXE)" $(PREBUILT) $(TEST) -p 1 -parallel 2 -tags browser -v ./test/browser ./web/figures $(ARGS)
 ETCD_TEST = cd test/etcd && $(PREBUILT) $(TEST) -v . -diffseed $(SEED)
 ## test with etcd's own clients and tools; needs root
 test-etcdctl: bin/test/veche bin/test/etcd bin/test/etcdctl bin/test/etcdutl ; $(ETCD_TEST) -parallel 3

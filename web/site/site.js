@@ -1,5 +1,5 @@
 // @ts-check
-// Connects the pages of the manual with the model. This script lies at the top of the site.
+// Connects the pages of the manual with the model, and adds what mdBook has no setting for. This script lies at the top of the site.
 {
   const script = /** @type {HTMLScriptElement} */ (document.currentScript);
   const model = new URL("model/", script.src).href;
@@ -13,4 +13,48 @@
   link.href = model;
   link.textContent = "Model";
   document.querySelector(".right-buttons")?.append(link);
+}
+
+// The sidebar comes first, and has a link for each page.
+{
+  const main = /** @type {HTMLElement} */ (document.querySelector("main"));
+  const skip = document.createElement("a");
+  main.id = "content";
+  main.tabIndex = -1;
+  skip.className = "skip";
+  skip.href = "#content";
+  skip.textContent = "Skip to the content";
+  document.body.prepend(skip);
+  // Wide code and tables scroll, which the keyboard can do only with the focus.
+  for (const box of main.querySelectorAll("pre > code, .table-wrapper"))
+    if (box.scrollWidth > box.clientWidth) box.setAttribute("tabindex", "0");
+}
+
+// The search ignores words such as "a", but would mark them in its results and on the page.
+{
+  const results = /** @type {HTMLElement} */ (
+    document.getElementById("mdbook-searchresults")
+  );
+  const counts = (/** @type {string} */ word) =>
+    /** @type {any} */ (window).elasticlunr.stopWordFilter(word.toLowerCase());
+  new MutationObserver(() => {
+    for (const link of results.querySelectorAll("a")) {
+      const url = new URL(link.href);
+      const words = (url.searchParams.get("highlight") ?? "")
+        .split(" ")
+        .filter(counts);
+      url.search = "highlight=" + encodeURIComponent(words.join(" "));
+      link.href = url.href;
+      const stems = words.map((word) =>
+        /** @type {any} */ (window).elasticlunr.stemmer(word.toLowerCase()),
+      );
+      for (const mark of link.parentElement?.querySelectorAll("em") ?? [])
+        if (
+          !stems.some((stem) =>
+            mark.textContent?.toLowerCase().startsWith(stem),
+          )
+        )
+          mark.replaceWith(mark.textContent ?? "");
+    }
+  }).observe(results, { childList: true });
 }

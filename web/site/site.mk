@@ -12,6 +12,7 @@ use_tool = dir="$${XDG_CACHE_HOME:-$$HOME/.cache}/veche-ci/$(1)-$(2)"; PATH="$$d
 site: model
 	rm -rf bin/site bin/book && mkdir -p bin
 	$(VECHE) model --site bin/site --file bin/veche-model.html
+	sed 's,<a id="manual" \(.*\) hidden>,<a id="manual" href="../" \1>,' bin/site/index.html >bin/site/linked && mv bin/site/linked bin/site/index.html
 	go run ./web/site bin/book/src && cp web/site/book.toml web/site/site.css web/site/site.js bin/book
 	mkdir bin/book/theme && cp web/page/web/icon.svg bin/book/theme/favicon.svg
 	@$(call use_tool,mdbook,$(MDBOOK_VERSION)); mdbook build bin/book
