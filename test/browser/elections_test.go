@@ -57,7 +57,7 @@ func TestPage_ShowsElections(t *testing.T) {
 	b.visit(origin + "/")
 	shows := func(job string) {
 		t.Helper()
-		want := []string{job, fmt.Sprintf("job/%s|%s…||%d|77|0|", markup, strings.Repeat("узел ", 8), below)}
+		want := []string{fmt.Sprintf("job/%s|%s…%[2]s||%d|77|0|", markup, strings.Repeat("узел ", 12), below), job}
 		await(t, "the page shows the elections", shownMax, func() (bool, string) {
 			rows := js[[]string](b, `[...document.querySelectorAll("#queues tr")].map((r) => [...r.cells].map((c) => c.textContent).join("|"))`)
 			return slices.Equal(rows, want), fmt.Sprintf("%q, want %q", rows, want)
