@@ -25,6 +25,9 @@
   skip.href = "#content";
   skip.textContent = "Skip to the content";
   document.body.prepend(skip);
+  document
+    .getElementById("mdbook-sidebar-toggle")
+    ?.setAttribute("role", "button");
   // Wide code and tables scroll, which the keyboard can do only with the focus.
   for (const box of main.querySelectorAll("pre > code, .table-wrapper"))
     if (box.scrollWidth > box.clientWidth) box.setAttribute("tabindex", "0");

@@ -388,7 +388,7 @@ export class Disc {
   /** Says the server in words to who cannot see it. @param {Server} s @param {Scene} c @param {string} as */
   speak(s, c, as) {
     set(this.g, {
-      "aria-label": c.t("node.aria", {
+      "aria-description": c.t("node.aria", {
         name: s.name,
         role: c.t("role." + as),
         term: s.term,

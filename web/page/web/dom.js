@@ -45,7 +45,8 @@ export function localize() {
     document.querySelectorAll("[data-tip]")
   )) {
     e.title = t(e.dataset.tip ?? "");
-    e.setAttribute("aria-label", e.title);
+    // Who speaks to the browser calls a control by the words on it.
+    if (!e.matches("[data-t], #language")) e.setAttribute("aria-label", e.title);
   }
 }
 

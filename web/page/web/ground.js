@@ -566,7 +566,7 @@ export class Clients {
         });
       set(it.g, {
         class: "v-client v-" + c.outcome,
-        "aria-label": "C" + c.id + ": " + c.asked + ", " + told,
+        "aria-description": "C" + c.id + ": " + c.asked + ", " + told,
       });
       it.g.what = { kind: "client", id: c.id, from: c.server, to: 0 };
       set(it.hit, {
