@@ -70,7 +70,7 @@ function standalone(svg, back) {
       const v = style.getPropertyValue(k);
       if (k === "opacity" ? v !== "1" : !above || v !== above.getPropertyValue(k)) to.setAttribute(k, v);
     }
-    for (const k of ["class", "tabindex", "role", "aria-label", "data-at"]) to.removeAttribute(k);
+    for (const k of ["class", "tabindex", "role", "aria-label", "aria-description", "data-at"]) to.removeAttribute(k);
     const a = [...from.children], b = [...to.children];
     for (let i = 0; i < a.length; i++)
       if (a[i].getAttribute("display") === "none" || a[i].classList.contains("v-hit")) b[i].remove();
