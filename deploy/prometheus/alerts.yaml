@@ -74,7 +74,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate {{ $labels.subject }} in {{ $labels.file }} on {{ $labels.instance }} is near its end, or beyond it."
-          description: "Renew it. See docs/operate/tls.md#expiry."
+          description: "Renew it. See docs/operate/tls.md#rotate-certificates-before-they-expire."
 
       - alert: VecheStoreNearlyFull
         expr: etcd_mvcc_db_total_size_in_bytes > 0.8 * (etcd_server_quota_backend_bytes > 0)

@@ -105,6 +105,8 @@ func TestFreePlay_ChangesTheSize(t *testing.T) {
 		b.menuOf(server)
 		b.choose("#menu", "Start the new server")
 	}
+	b.runFor(500)
+	b.until(`document.querySelector("#cluster [data-server='6']").textContent.includes("not a member")`, `"S6 looks like a member"`)
 	inOneStep(1, "Add S6 and S7 as voters in one step", 7)
 	b.size(1440, 900)
 	b.mustShowAllLogs(7)

@@ -68,6 +68,9 @@ func TestDashboard_ShowsNoStaleHealth(t *testing.T) {
 			if f.serverGone {
 				b.mustSay("#banner", "This page has heard nobody for")
 				b.until(`document.title.includes("NO DATA")`, `document.title`)
+				if !paused {
+					b.mustSay("#answer", "^–$")
+				}
 			}
 			if paused {
 				b.mustSay("#verdict", `Paused: this is ([3-9]|\d\d)(\.0)? s old`)

@@ -84,7 +84,8 @@ func (s *Session) see(r *sim.Record) {
 		e := &r.Event
 		s.tell(happening{what: wasEvent, kind: e.Kind.Word(), reason: e.Reason.Word(), node: r.Node, peer: e.Peer, term: e.Term, index: e.Index})
 	case sim.RecordLost:
-		if r.Message != raft.KindHeartbeat && r.Message != raft.KindHeartbeatReply {
+		// These repeat for as long as their receiver is away.
+		if r.Message != raft.KindHeartbeat && r.Message != raft.KindHeartbeatReply && r.Message != raft.KindGreet {
 			s.tell(happening{what: wasLost, kind: r.Message.Word(), node: r.Node, peer: r.Peer, term: r.Term, index: r.Index})
 		}
 	case sim.RecordRequest:

@@ -40,7 +40,7 @@
   );
   const counts = (/** @type {string} */ word) =>
     /** @type {any} */ (window).elasticlunr.stopWordFilter(word.toLowerCase());
-  new MutationObserver(() => {
+  const unmark = () => {
     for (const link of results.querySelectorAll("a")) {
       const url = new URL(link.href);
       const words = (url.searchParams.get("highlight") ?? "")
@@ -59,5 +59,7 @@
         )
           mark.replaceWith(mark.textContent ?? "");
     }
-  }).observe(results, { childList: true });
+  };
+  new MutationObserver(unmark).observe(results, { childList: true });
+  if (results.firstChild) unmark(); // a search in the address may have ended already
 }

@@ -199,6 +199,9 @@ export class Cluster extends Drawing {
         names: this.names,
         places: this.places,
         middle: this.middle,
+        members: s.servers.flatMap((x) =>
+          x.role === "leader" ? [...x.voters, ...x.learners] : [],
+        ),
         lang: this.words_?.lang ?? "",
         now: s.now,
         timeout,

@@ -25,7 +25,7 @@ import {
 /** @typedef {import("./look.js").Sheet} Sheet */
 /** @typedef {{x: number, y: number, r: number, f: number, side: "top"|"bottom"|"left"|"right", lift: number, room: number}} Place r: radius, f: size of text, lift: how far a name beside is lower, -1 to 1, room: px for the name */
 /** @typedef {{x0: number, y0: number, x1: number, y1: number}} Box */
-/** @typedef {{t: (key: string, params?: Record<string, string|number>) => string, names: Map<number, string>, places: Map<number, Place>, middle: {x: number, y: number}, lang: string, now: number, timeout: number, ghost: Server|null, selected: boolean, termless: boolean, logless: boolean, sheet: Sheet}} Scene */
+/** @typedef {{t: (key: string, params?: Record<string, string|number>) => string, names: Map<number, string>, places: Map<number, Place>, middle: {x: number, y: number}, members?: number[], lang: string, now: number, timeout: number, ghost: Server|null, selected: boolean, termless: boolean, logless: boolean, sheet: Sheet}} Scene */
 
 /** The size of the words of roles that are long, in radii; it is the same in each language. @type {Record<string, number>} */
 const long = { candidate: 0.24, down: 0.23, lost: 0.22, unused: 0.22 };
@@ -353,6 +353,13 @@ export class Disc {
     if (as === "unknown") return s.age ? c.t("node.old", { s: s.age / 1000 }) : "";
     if (as === "gone") return ""; // the disc says so
     if (s.fault) return s.fault;
+    if (
+      as !== "lost" &&
+      s.standing !== "admitted" &&
+      c.members?.length &&
+      !c.members.includes(s.id)
+    )
+      return c.t("role.unused");
     if (as === "lost" || s.standing !== "admitted")
       return c.t("node." + (as === "lost" ? "lost" : s.standing));
     if (s.fetched >= 0) return c.t("node.fetched", { percent: Math.round(100 * s.fetched) });

@@ -134,7 +134,7 @@ function show() {
   const own = merged.servers.find((v) => v.id === page.selected);
   showTitle(point, reel.name(page.selected), roleName(own ? as(own) : "unknown"));
   facts(reel.frame(at), merged, at);
-  gauges(merged, at);
+  gauges(merged, at, unheard);
   showBanner(point, troubles(reel, merged, quorum(merged)), page.refusal);
   elections(at);
   events();
@@ -349,14 +349,15 @@ function sentence(s) {
   return t("live.says.alone");
 }
 
-/** @param {LiveState} s @param {number} at */
-function gauges(s, at) {
+/** @param {LiveState} s @param {number} at @param {boolean} unheard whether the page lacks news */
+function gauges(s, at, unheard) {
   const rate = page.reel.rate(at),
     changes = page.reel.elections(at).filter((e) => e.at > at - 600_000).length;
-  $("rate").textContent = rate < 10 ? words.num(rate, 1) : String(Math.round(rate));
+  $("rate").textContent = unheard ? "–" : rate < 10 ? words.num(rate, 1) : String(Math.round(rate));
   $("churn").textContent = String(changes);
+  $("churn").nextElementSibling.textContent = t(changes === 1 ? "live.churn.one" : "live.churn");
   $("churn").parentElement.classList.toggle("warn", changes > 3);
-  const q = quorum(s)[0];
+  const q = unheard ? undefined : quorum(s)[0];
   $("answer").textContent = q ? t("live.f.of", { a: q.answer, b: q.of }) : "–";
   $("answer").parentElement.classList.toggle("warn", !!q && q.answer < q.of);
 }

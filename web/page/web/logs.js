@@ -249,7 +249,7 @@ export class Logs extends Drawing {
     );
     const last = 1 + list.reduce((m, v) => Math.max(m, v.last), s.commit),
       room = w - this.left - 4;
-    const whole = room / last >= em * 1.25, // narrow columns are better than a log without its beginning
+    const whole = last <= 13 && room / last >= em * 1.25, // a short log keeps its beginning, in narrow columns
       least = whole ? Math.min(room / last, em * 1.9) : Math.max(em * 1.9, h * 0.95);
     this.column = clamp(room / last, Math.min(least, room), Math.max(least, em * 5.2));
     const fits = Math.max(1, Math.floor(room / this.column + 1e-6));

@@ -48,7 +48,7 @@ const item = (key, p, ...lines) => ({ label: t("menu." + key, p), lines });
 function ofServer(s, v, value) {
   const n = v.name;
   if (v.part === "unused") return [item("join", { n }, "join " + n)];
-  if (v.part === "gone") return changesOf(s, v);
+  if (v.part === "gone") return [];
   if (!v.up)
     return [
       item("restart", { n }, "restart " + n),

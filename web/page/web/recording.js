@@ -121,9 +121,24 @@ export class Reel {
       for (const [id, all] of this.points)
         this.point(id, { at: a.at, as: "unknown", term: all.at(-1)?.term ?? 0 });
     } else if (led(a) || led(b)) return;
-    else if (last?.as === "leaderless" && last.to === a.at) last.to = b.at;
-    else this.gaps.push({ from: a.at, to: b.at, as: "leaderless" });
+    else {
+      if (last?.as === "leaderless" && last.to === a.at) last.to = b.at;
+      else this.gaps.push({ from: a.at, to: b.at, as: "leaderless" });
+      // A frame repeats the last words of a silent leader for a while, so the gap may have begun earlier.
+      const gap = this.gaps[this.gaps.length - 1],
+        since = Math.max(this.ledUntil(), this.gaps.at(-2)?.to ?? 0, a.at - unseenAfter);
+      gap.from = Math.min(gap.from, since);
+    }
     if (this.gaps[0].to < b.at - keep) this.gaps.shift();
+  }
+
+  /** When the last leader was last seen as such; Infinity if one still is, or none was. */
+  ledUntil() {
+    const ends = [...this.points.values()].flatMap((all) => {
+      const k = all.findLastIndex((p) => p.as === "leader");
+      return k < 0 ? [] : [all[k + 1]?.at ?? Infinity];
+    });
+    return ends.length ? Math.max(...ends) : Infinity;
   }
 
   /** Drops what is old: a frame a second is left of what is older than a minute. */
