@@ -215,29 +215,23 @@ func TestModel_StoryBringsInWhatItNeeds(t *testing.T) {
 	steps := func(n int) {
 		js[bool](b, fmt.Sprintf(`(() => { for (let i = 0; i < %d; i++) veche.run.on(veche.run.state.now + 2000, {stop: true}); veche.frame(); return true; })()`, n))
 	}
+	const all = "cluster logs figure4 figure5 happened"
 	for _, c := range []struct {
 		steps int
 		want  string
-	}{{1, "cluster"}, {1, "cluster figure4"}, {2, "cluster figure4 figure5"}, {1, "cluster logs figure4 figure5"}} {
+	}{{1, "cluster"}, {1, "cluster figure4"}, {2, "cluster figure4 figure5 happened"}, {1, all}} {
 		if steps(c.steps); panels() != c.want {
 			t.Errorf("at %s one sees %q, want %q", js[string](b, `veche.run.state.beat`), panels(), c.want)
+		}
+		if b.key("0"); panels() != all {
+			t.Errorf("after the key 0 one sees %q", panels())
+		}
+		if b.key("0"); panels() != c.want {
+			t.Errorf("after another 0 one sees %q", panels())
 		}
 	}
 	if js[bool](b, `[...document.querySelectorAll(".v-halo")].some((e) => e.getClientRects().length)`) {
 		t.Error("a server is selected that was not clicked")
-	}
-	press := func(key string) {
-		t.Helper()
-		if err := chromedp.Do(b.ctx, chromedp.KeyEvent(key)); err != nil {
-			t.Fatal(err)
-		}
-	}
-	few := panels()
-	if press("0"); panels() != few+" happened" {
-		t.Errorf("after the key 0 one sees %q", panels())
-	}
-	if press("0"); panels() != few {
-		t.Errorf("after another 0 one sees %q", panels())
 	}
 	steps(1)
 	title := `document.getElementById("scene-title").textContent`

@@ -107,7 +107,10 @@ func TestFreePlay_ChangesTheSize(t *testing.T) {
 	}
 	b.runFor(500)
 	b.until(`document.querySelector("#cluster [data-server='6']").textContent.includes("not a member")`, `"S6 looks like a member"`)
-	inOneStep(1, "Add S6 and S7 as voters in one step", 7)
+	b.menuOf(1)
+	b.choose("#menu", "Add S6 and S7 as learners")
+	b.runFor(500)
+	inOneStep(1, "Make S6 and S7 voters in one step", 7)
 	b.size(1440, 900)
 	b.mustShowAllLogs(7)
 	var victim int

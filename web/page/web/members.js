@@ -8,7 +8,7 @@ import { t } from "./words.js";
 /** @typedef {import("./menu.js").Item} Item */
 
 /**
- * Returns the changes that concern a server, and those that bring in others. Two servers in one step need a joint
+ * Returns the changes that concern a server, and those that bring in others. Two voters in one step need a joint
  * configuration. Only a leader takes a change, so without one there are none.
  * @param {State} s @param {Server} v @returns {Item[]}
  */
@@ -33,7 +33,8 @@ export function changesOf(s, v) {
       (x) => x.part === "in" && x.up && !voters.includes(x) && !learners.includes(x),
     );
   for (const x of outside) for (const kind of ["add-learner", "add-voter"]) offer(kind, [x]);
-  if (outside.length > 1) offer("add-voter", outside.slice(0, 2), "add-both");
+  if (outside.length > 1) offer("add-learner", outside.slice(0, 2), "add-both");
+  if (learners.length > 1) offer("promote", learners.slice(0, 2), "promote-both");
   if (learners.includes(v)) offer("promote", [v]);
   if (voters.includes(v) && voters.length > 1) offer("demote", [v]);
   if (learners.includes(v) || (voters.includes(v) && voters.length > 1)) offer("remove", [v]);

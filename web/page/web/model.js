@@ -7,6 +7,7 @@ import { Run, Flag, chief, halfWay, measure, measures } from "./run.js";
 import { link, read, write, beginning, spares } from "./links.js";
 import { $, icon, clock, kept, localize, toast } from "./dom.js";
 import { Story, Line, telling, eyes } from "./story.js";
+import { joint, changing, onToJoint } from "./joint.js";
 import { connect, Panels } from "./controls.js";
 import "./cluster.js";
 import "./logs.js";
@@ -28,8 +29,6 @@ const readingTime = 36; // ms a letter, while a visitor only watches
 
 /** @param {any} e why something that was asked for is not there @returns {string} what to say */
 const failed = (e) => t("ui.fail", { why: String(e?.message ?? e) });
-
-const joint = (/** @type {State} */ s) => Boolean(chief(s)?.outgoing.length);
 
 /** Moves the bar that is shown until the first scene is open. @param {number} share */
 const arriving = (share) => $("loading-bar")?.setAttribute("value", String(share));
@@ -248,11 +247,10 @@ export class Model {
     const was = this.state;
     const heard = this.run.heard;
     const began = performance.now();
-    const flags = this.run.on(Math.floor(this.target * 1000) / 1000, {
-      stop: this.stops || this.watching,
-      wall: 12,
-      lazy: true,
-    });
+    const until = Math.floor(this.target * 1000) / 1000,
+      how = { stop: this.stops || this.watching, wall: 12, lazy: true };
+    const flags =
+      this.stops && changing(this.run) ? onToJoint(this.run, until, how) : this.run.on(until, how);
     measure(measures.step, began);
     const s = this.state;
     for (const h of this.run.branch.happenings.slice(heard, this.run.heard))
