@@ -46,7 +46,7 @@ export function localize() {
   )) {
     e.title = t(e.dataset.tip ?? "");
     // Who speaks to the browser calls a control by the words on it.
-    if (!e.matches("[data-t], #language")) e.setAttribute("aria-label", e.title);
+    if (!e.matches("[data-t], #language, #seed")) e.setAttribute("aria-label", e.title);
   }
 }
 

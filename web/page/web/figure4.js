@@ -393,10 +393,7 @@ export class Figure4 extends Drawing {
           a.last = f.at;
         }
       }
-      for (const [id, a] of this.arrows) {
-        write(a.count, a.n ? "×" + a.n : "");
-        set(a.g, { "aria-label": this.t("figure4." + id) + (a.n ? " ×" + a.n : "") });
-      }
+      for (const a of this.arrows.values()) write(a.count, a.n ? "×" + a.n : "");
     }
     for (const a of this.arrows.values())
       set(a.g, { class: now - a.last < litFor ? "v-arrow v-lit" : "v-arrow" });
