@@ -68,7 +68,7 @@ class Threads(unittest.TestCase):
 
     def test_many_terms(self) -> None:
         """Goal: with more terms than each promise serves, all outlast the TTL, and end with the promises."""
-        with start(ttl=8) as steward, contextlib.ExitStack() as blocks:
+        with start(ttl=8, kill_overdue=False) as steward, contextlib.ExitStack() as blocks:
             terms = [blocks.enter_context(steward.lead(f"many/{n}")) for n in range(200)]
             self.assertFalse(terms[0].ended.wait(8))
             self.assertTrue(all(term.valid() for term in terms))
