@@ -7,7 +7,6 @@ import { Run, Flag, chief, halfWay, measure, measures } from "./run.js";
 import { link, read, write, beginning, spares } from "./links.js";
 import { $, icon, clock, kept, localize, toast } from "./dom.js";
 import { Story, Line, telling, eyes } from "./story.js";
-import { joint, changing, onToJoint } from "./joint.js";
 import { connect, Panels } from "./controls.js";
 import "./cluster.js";
 import "./logs.js";
@@ -247,10 +246,11 @@ export class Model {
     const was = this.state;
     const heard = this.run.heard;
     const began = performance.now();
-    const until = Math.floor(this.target * 1000) / 1000,
-      how = { stop: this.stops || this.watching, wall: 12, lazy: true };
-    const flags =
-      this.stops && changing(this.run) ? onToJoint(this.run, until, how) : this.run.on(until, how);
+    const flags = this.run.on(Math.floor(this.target * 1000) / 1000, {
+      stop: this.stops || this.watching,
+      wall: 12,
+      lazy: true,
+    });
     measure(measures.step, began);
     const s = this.state;
     for (const h of this.run.branch.happenings.slice(heard, this.run.heard))
@@ -258,8 +258,6 @@ export class Model {
     if (flags & Flag.beat || s.now > this.target || s.now < this.target - 1) this.target = s.now;
     if (s.broken.length > was.broken.length) this.pause();
     else if ((s.failed && !was.failed) || (s.ended && !was.ended && !s.left)) this.pause();
-    else if (this.stops && !this.ahead && joint(s) && !joint(was))
-      this.pause(); // it lasts only a moment
     else if (flags & Flag.beat) {
       if (this.watching) this.read();
       else if (this.stops) this.pause();
