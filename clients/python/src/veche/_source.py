@@ -39,8 +39,9 @@ def refuse_unknown(settings: Collection[str]) -> None:
     for name in settings:
         if name in ("ephemeral", "expect", "dns_delay"):
             raise Refused(
-                f"{name} was removed, so take it out. Use store with PostgreSQL, witness on Kubernetes, or fixed "
-                "addresses in peers. CHANGELOG.md has the steps, and says when all candidates must stop first"
+                f"{name} was removed, so take it out. Use store with PostgreSQL, witness on Kubernetes, "
+                "or fixed addresses in peers. CHANGELOG.md has the steps, and says when all candidates must "
+                "stop first"
             )
         raise TypeError(f"Steward has no setting {name!r}")
 
