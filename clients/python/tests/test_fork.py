@@ -14,10 +14,9 @@ from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+import veche
 from test_locks import HANG, await_waiting, take
 from test_steward import await_queue, start
-
-import veche
 from veche import _log, _process
 from veche._fork import child_command
 

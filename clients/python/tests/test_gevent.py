@@ -8,12 +8,11 @@ import time
 import unittest
 
 import gevent
+import veche
 from gevent import monkey
 from test_jobs import GivingWay, Once
 from test_log import Handlers
 from test_steward import start
-
-import veche
 
 __all__ = ["GivingWay", "Handlers", "Once"]  # these tests run with greenlets too
 

@@ -7,9 +7,8 @@ import contextlib
 import time
 import unittest
 
-from test_locks import HANG
-
 import veche
+from test_locks import HANG
 
 ENDS = [
     (None, "finished"),

@@ -17,9 +17,8 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from typing import Any
 from unittest import mock
 
-from test_steward import await_queue, start
-
 import veche
+from test_steward import await_queue, start
 
 HANG = 60
 # How many terms each thread and task of the stress test takes.

@@ -14,10 +14,9 @@ import unittest
 from collections.abc import Callable, Iterator
 from unittest import mock
 
+import veche
 from test_local import scripted
 from test_locks import HANG, take
-
-import veche
 
 TALKING = """#!/bin/sh
 echo log warn 100%25s%20early why a%20b%0A%FF empty %

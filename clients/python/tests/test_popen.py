@@ -11,9 +11,8 @@ import tempfile
 import unittest
 from typing import Any
 
-from test_steward import application, start
-
 import veche
+from test_steward import application, start
 
 LIMITS, MARKED = ["cat", "/proc/self/limits"], r"file locks +\d{19}"
 

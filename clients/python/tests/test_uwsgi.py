@@ -13,9 +13,8 @@ import time
 import unittest
 from collections.abc import Iterator
 
-from test_locks import HANG
-
 import veche
+from test_locks import HANG
 
 # Each worker prints its token. The last line counts the threads that the workers are forked beside.
 APP = """
