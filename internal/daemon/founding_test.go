@@ -92,7 +92,7 @@ func (b *beginnings) setup(command, dir string) *setup {
 	if has("invited") {
 		seat.Cluster = b.invitation.cluster
 	}
-	c.InitialCluster, c.Peers = "", nil
+	c.InitialCluster, c.Peers, c.Ephemeral = "", nil, &config.Ephemeral{}
 	s := newSetup(c)
 	s.seat = &Seat{Seat: seat}
 	return s

@@ -65,7 +65,7 @@ func TestTexts_OfTheDashboardAreUsed(t *testing.T) {
 	said := texts(t, "web/text/live.en.json")
 	var code strings.Builder
 	for _, name := range []string{"live.html", "live.js", "health.js", "console.js", "masters.js",
-		"tree.js", "matrix.js", "faults.js", "recording.js"} {
+		"notices.js", "times.js", "tree.js", "matrix.js", "faults.js", "recording.js"} {
 		b, err := fs.ReadFile(content, "web/"+name)
 		if err != nil {
 			t.Fatal(err)
@@ -73,7 +73,8 @@ func TestTexts_OfTheDashboardAreUsed(t *testing.T) {
 		code.Write(b)
 	}
 	joined := []string{"event.", "reason.", "live.f.", "live.trouble.", "live.do.", "live.said.", "live.ended.",
-		"live.is.", "live.why.", "live.cause.", "live.limit.", "live.remedy."}
+		"live.is.", "live.why.", "live.cause.", "live.limit.", "live.remedy.",
+		"live.badge.", "live.title.", "live.health.past", "live.health.rec"}
 	used := map[string]bool{}
 	for _, m := range regexp.MustCompile(`["'](live\.[a-zA-Z0-9.]*[a-zA-Z0-9])["']`).FindAllStringSubmatch(code.String(), -1) {
 		used[m[1]] = true
