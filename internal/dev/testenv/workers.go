@@ -18,9 +18,11 @@ const Successor = `echo successor >>steps; sleep 0.3`
 // until the directory is removed. Each process of the chain starts the next one in a new session, and exits.
 //
 // With the argument "orphan" the script is one worker. With "marked" it only waits for its mark, which a
-// program of Erlang gets a moment after its start.
+// program of Erlang gets a moment after its start. Until then it may have the lower mark that the test's own process
+// carries while another test holds a term.
 const workersScript = `
-[ "$1" != marked ] || until grep -q 'file locks  *[0-9]' /proc/$$/limits; do [ -e workers ] && sleep 0.01 || exit; done
+marked() { set -- $(grep 'file locks' /proc/$$/limits); [ "$4" != unlimited ] && [ $(($4 >> 62)) = 1 ]; }
+[ "$1" != marked ] || until marked; do [ -e workers ] && sleep 0.01 || exit; done
 work='while echo $0 >>steps; do sleep 0.05; done'
 [ "$1" != orphan ] || exec sh -c "$work" orphan
 [ -z "$1" ] || exit 0
