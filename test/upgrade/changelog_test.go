@@ -53,7 +53,8 @@ func TestChangelog_FromEphemeralToAList(t *testing.T) {
 				m.Exec(append([]string{current}, strings.Fields(idle)[1:]...)...)
 			}
 			e.awaitOutput(a, "idle", "elections")
-			e.shell(a, strings.Replace(steps[2], `--store "$DATABASE_URL"`, "--endpoints 10.0.0.1:7000", 1))
+			const toStore, toVoters = `VECHE_STORE="$DATABASE_URL" veche put`, "veche put --endpoints 10.0.0.1:7000"
+			e.shell(a, strings.Replace(steps[2], toStore, toVoters, 1))
 			e.withdraw(e.Members...)
 			setList(e.Members...)
 			e.restart(current, e.Members...)
