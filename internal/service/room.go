@@ -188,7 +188,9 @@ func (r *room) reportedCapacity() int64 {
 func (s *Service) cluster(st *State) capacity.Cluster {
 	own := s.room.Room()
 	own.Paused, own.Damaged = st.Rooms[s.cfg.Self].Paused, st.Rooms[s.cfg.Self].Damaged
-	return capacity.Cluster{Config: &st.Config, Self: s.cfg.Self, Leader: s.cfg.Node.Brief().Leader, Own: own, Rooms: st.Rooms}
+	return capacity.Cluster{
+		Config: &st.Config, Self: s.cfg.Self, Leader: s.cfg.Node.Brief().Leader, Own: own, Rooms: st.Rooms,
+	}
 }
 
 // learn updates the limits from the members' reports, and returns a copy of the member.

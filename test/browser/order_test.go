@@ -175,7 +175,9 @@ func TestOrder_AnotherLanguageEverywhere(t *testing.T) {
 			const spare = (g) => g && (getComputedStyle(g).display === "none" || spare(g.parentElement.closest("g")));
 			const all = [...document.querySelectorAll("body *")].filter((e) => e.id !== "language" && !spare(e.closest("g")) && !e.closest("dialog:not([open]), [hidden]")), is = new RegExp("`+letters+`");
 			const texts = all.flatMap((e) => [...e.childNodes].filter((n) => n.nodeType === 3).map((n) => n.data));
-			return texts.concat(all.flatMap((e) => ["title", "aria-label", "aria-description", "aria-valuetext"].map((a) => e.getAttribute(a) ?? ""))).filter((x) => is.test(x)).join("; ");
+			const spoken = ["title", "aria-label", "aria-description", "aria-valuetext"];
+			return texts.concat(all.flatMap((e) => spoken.map((a) => e.getAttribute(a) ?? "")))
+				.filter((x) => is.test(x)).join("; ");
 		})()`)
 	}
 	for _, stop := range []bool{false, true} {

@@ -240,5 +240,6 @@ func TestPhone_InLandscape(t *testing.T) {
 	b.size(844, 390)
 	b.runToBeat("reads")
 	const cluster = `document.getElementById("cluster")`
-	b.until(cluster+`.clientHeight >= 280 && `+cluster+`.textContent.includes("C4")`, cluster+`.clientHeight + `+cluster+`.textContent`)
+	b.until(cluster+`.clientHeight >= 280 && `+cluster+`.textContent.includes("C4")`,
+		cluster+`.clientHeight + `+cluster+`.textContent`)
 }

@@ -22,7 +22,7 @@ import (
 const staleMax = 3 * time.Second
 
 // Goal: whatever was pressed, the dashboard does not go on calling a dead, frozen or cut off cluster healthy. Method:
-// the page notes when it has last shown good health. It is timed by its own ticks, so that a busy machine does not count.
+// the page notes when it has last shown good health. It counts its own ticks, so that a busy machine adds none.
 func TestDashboard_ShowsNoStaleHealth(t *testing.T) {
 	options := steady()
 	options.Proxied = true
@@ -83,15 +83,16 @@ func TestDashboard_ShowsNoStaleHealth(t *testing.T) {
 	}
 }
 
-// Goal: Figure 5 and a recording show an outage, and the time that the page has not seen, as what they are. A wrong file
-// leaves the outage's banner. A recording keeps its server's name, and the keys that scroll do not close it.
+// Goal: Figure 5 and a recording show an outage, and the time that the page has not seen, as what they are. A wrong
+// file leaves the outage's banner. A recording keeps its server's name, and the keys that scroll do not close it.
 func TestDashboard_DrawsAnOutage(t *testing.T) {
 	c := steady().Processes(t, members)
 	b, here, dir := open(t), c.Leader(), t.TempDir()
 	b.visit("http://" + here.HTTPAddr() + "/")
 	b.awaitHealth("good")
 	b.press("#every")
-	if text := b.text("#events"); strings.Contains(text+here.Log(), "another cluster") || !strings.Contains(text, "votes for") {
+	text := b.text("#events")
+	if strings.Contains(text+here.Log(), "another cluster") || !strings.Contains(text, "votes for") {
 		t.Errorf("the first start is told as:\n%s", text)
 	}
 	load := func(name, text string) {

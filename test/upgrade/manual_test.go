@@ -25,11 +25,13 @@ func TestUpgrading_AsDocumented(t *testing.T) {
 	s, dir := start(t, released), t.TempDir()
 	var pairs []string
 	for k, n := range s.Members {
-		pairs = append(pairs, fmt.Sprintf("10.0.0.%d:2379", k+1), n.ClientAddr(), fmt.Sprintf("10.0.0.%d:2380", k+1), n.PeerAddr())
+		host := fmt.Sprint("10.0.0.", k+1)
+		pairs = append(pairs, host+":2379", n.ClientAddr(), host+":2380", n.PeerAddr())
 	}
 	addresses := strings.NewReplacer(pairs...)
 	shape := func(text string) string {
-		return strings.Join(strings.Fields(varying.ReplaceAllString(strings.ReplaceAll(addresses.Replace(text), "...", ""), "#")), " ")
+		text = strings.ReplaceAll(addresses.Replace(text), "...", "")
+		return strings.Join(strings.Fields(varying.ReplaceAllString(text, "#")), " ")
 	}
 	step := func(command, want string) {
 		t.Helper()

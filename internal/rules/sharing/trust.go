@@ -99,7 +99,8 @@ func (s Setting) text() string {
 	if s.Value == "" {
 		return "no --" + s.Flag
 	}
-	if s.Flag == "peers" && strings.HasPrefix(s.Value, "kubernetes:") { // a witness with its port is compared under that name
+	// A witness with its port is compared under that name.
+	if s.Flag == "peers" && strings.HasPrefix(s.Value, "kubernetes:") {
 		return "the witness " + strconv.Quote(s.Value)
 	}
 	return "--" + s.Flag + "=" + strconv.Quote(s.Value)

@@ -49,7 +49,8 @@ func newClerk(n *Node) (*clerk, *witness.Settings, error) {
 	}
 	c.api, c.self = api, api.Pod
 	// An application may hold a term from an earlier steward. The file lasts at least as long as the container.
-	mark, err := os.OpenFile(filepath.Join(filepath.Dir(n.seat.home.dir), "veche-pod-"+filepath.Base(api.Pod.UID)), os.O_CREATE|os.O_EXCL, 0o600)
+	markPath := filepath.Join(filepath.Dir(n.seat.home.dir), "veche-pod-"+filepath.Base(api.Pod.UID))
+	mark, err := os.OpenFile(markPath, os.O_CREATE|os.O_EXCL, 0o600)
 	settings.Instance, settings.First = api.Pod, err == nil && mark.Close() == nil && !w.Later
 	return c, settings, nil
 }

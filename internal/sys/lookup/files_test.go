@@ -9,7 +9,7 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// Goal: the servers are those that the C library would ask. Method: a table of files, of which the empty one is missing.
+// Goal: the servers are those that the C library would ask. Method: a table of files. The empty one is missing.
 func TestServers(t *testing.T) {
 	const defaults = "127.0.0.1:53 [::1]:53"
 	for text, want := range map[string]string{

@@ -11,7 +11,8 @@ import (
 // Goal: no steward is led back to a cluster that was replaced. Method: show a candidate its View, at a higher term and index.
 func TestNode_IgnoresAnEarlierCluster(t *testing.T) {
 	n := voterAt("a", 11)
-	if n.hear(2, &Status{View: View{Cluster: raft.ClusterID{2}, Term: 9, Index: 99, Revision: 500}}); n.View().Cluster != cluster {
+	n.hear(2, &Status{View: View{Cluster: raft.ClusterID{2}, Term: 9, Index: 99, Revision: 500}})
+	if n.View().Cluster != cluster {
 		t.Errorf("its View is %+v", n.View())
 	}
 }

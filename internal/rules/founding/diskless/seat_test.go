@@ -62,7 +62,7 @@ func TestSeat_Ends(t *testing.T) {
 	}
 }
 
-// Goal: a candidate that has kept its CandidateID for a founding takes another when it finds a leader, and can be added.
+// Goal: a candidate that kept its CandidateID for a founding takes another when it finds a leader, and can be added.
 func TestSeat_IsOpenToAFormerFounder(t *testing.T) {
 	n := nodeAt("d", 100)
 	n.Reserve(101)
