@@ -25,7 +25,8 @@ func TestRolling_CalledAsEtcd(t *testing.T) {
 	}
 	s.n1.Stop()                 // so that its log is complete
 	log, told := s.n1.Logs(), 4 // the release says it too
-	if _, err := os.Stat(s.n1.Dir() + "/member/snap"); err != nil || strings.Count(log, "discarded after an hour") != told ||
+	_, err := os.Stat(s.n1.Dir() + "/member/snap")
+	if err != nil || strings.Count(log, "discarded after an hour") != told ||
 		strings.Contains(log, "member was removed") {
 		t.Errorf("the guard: %v", err)
 	}
