@@ -37,7 +37,7 @@ type Seat struct {
 	Changed chan<- struct{}
 	// RecordTTL waits until the roster allows a lease with a TTL.
 	RecordTTL func(context.Context, time.Duration) error
-	// Witness gives the server its cover.
+	// Witness limits how long the server may serve after the last renewal of its record.
 	Witness Witness
 
 	opens  time.Time    // when Wait has passed

@@ -53,8 +53,8 @@ func (k *Kubernetes) AddPod(m *Member, spec Pod) roster.InstanceID {
 	return p.id
 }
 
-// placeOnLoopback gives the pod of a real process an address of its own, since all pods have the same peer port.
-// The member's Env and Flags get the rest.
+// placeOnLoopback assigns a loopback address to the pod of a real process, since all pods use the same peer port.
+// It also sets the member's Env and Flags.
 func (k *Kubernetes) placeOnLoopback(m *Member, p *pod) {
 	m.IP = netip.AddrFrom4([4]byte{127, 0, 1, byte(1 + slices.Index(k.c.Members, m))})
 	m.ports.peer = k.c.Members[0].ports.peer

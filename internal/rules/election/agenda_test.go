@@ -128,7 +128,7 @@ func TestAgenda_MissesNothing(t *testing.T) {
 	}
 }
 
-// win gives a steward a further term, as elected does.
+// win is like elected, but adds a term to an existing steward.
 func win(t *testing.T, s *Steward, now Time, name string, token int64) (looks int) {
 	t.Helper()
 	testenv.Check(t, s.Campaign(name, ""))

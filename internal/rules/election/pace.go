@@ -42,7 +42,7 @@ func (p *Pace) Answered(took Time) (pauseMax Time) {
 	return min(4*took, 2*p.TTL)
 }
 
-// Entered is Answered for a request that has entered queues. more says whether others wait behind it.
+// Entered is like Answered, for a request that has entered queues. more is whether others wait behind it.
 //
 // A lease outlasts a short outage, and one entry may have waited that out. So only a second slow answer in a row shows
 // load. Under a new lease the first one does, since the service has just answered the grant.

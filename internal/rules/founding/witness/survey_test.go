@@ -29,7 +29,7 @@ func surveyAt(n *Node, now Time, pods []roster.Pod, replies ...Reply) (*roster.R
 	return n.Surveyed(now, 5000, pods, replies)
 }
 
-// Goal: a voter gives up its stored values only after a TTL without a leader, and only if that allows a founding.
+// Goal: a voter discards its stored values only after a TTL without a leader, and only if that allows a founding.
 // Method: one of its two partners is silent. The other one has restarted, or is silent too.
 func TestPledge(t *testing.T) {
 	const ttl Time = 2000
