@@ -24,7 +24,7 @@ PREBUILT = VECHE_PROGRAMS="$(CURDIR)/bin/test"
 # The build tags of the test suites, and the nested modules.
 TAGS = system,postgres,prometheus,faults,browser,kubernetes,playground,mutants,api,record,install,upgrade,clients,runtimes,zookeeper,matrix,qemu
 MODULES = $(dir $(wildcard test/*/go.mod))
-LAB = -tags lab -overlay "$$(go run ./sim/lab/core)"
+LAB = -tags lab -overlay "$$(go run ./test/labcore)"
 PYTHON_CODE = --config clients/python/pyproject.toml clients/python examples/fencing test/zookeeper/testdata
 
 # A line "## text" describes the next target, and "##@ title" begins a group. make help shows only those with "##!".
@@ -46,7 +46,7 @@ AWK = $(if $(shell command -v mawk),mawk -W interactive,awk)
 demo:
 	@echo 'Compiling the demo. The first time, this takes up to four minutes on two slow cores.'
 	@terminal=$$([ -t 1 ] && echo 1); $(LAZY_GC) go build -v ./cmd/veche ./raft 2>&1 | \
-		$(AWK) -v all=$$(go list -deps ./cmd/veche | wc -l) -v terminal=$$terminal -f demo/compiling.awk
+		$(AWK) -v all=$$(go list -deps ./cmd/veche | wc -l) -v terminal=$$terminal -f internal/local/demo/compiling.awk
 	@$(VECHE) demo
 # Go repeats only those tests of the pure and virtual tiers whose code or files have changed; ARGS=-count=1 repeats all.
 QUICK = go test -timeout 60m -vet=off -short
@@ -70,7 +70,7 @@ demo-erlang: have-erlang bin/test/veche ; @go run ./test/takeover demo $(ARGS)
 ## run go vet with all build tags
 vet:
 	go vet -tags $(TAGS) ./...
-	go vet $(LAB) ./raft ./sim ./sim/lab ./web/model/scenes
+	go vet $(LAB) ./raft ./internal/sim ./internal/sim/lab ./internal/sim/model/scenes
 	for m in $(MODULES); do go vet -C $$m ./... || exit; done
 # Only the lines that have changed since this commit must fit into 120 columns.
 LINE_LENGTHS = golangci-lint run --build-tags $(TAGS) --enable-only lll --new-from-rev a33fcf9c
@@ -84,10 +84,10 @@ lint: lint-erlang
 ## check the types of Python, JavaScript and Erlang
 types: types-erlang
 	cd clients/python && /usr/bin/python3 -m mypy --cache-dir=/dev/null --python-version 3.9
-	npm exec --yes --package=typescript@5.9.3 -- tsc --project web/page/tsconfig.json
-	npm exec --yes --package=prettier@3.10.2 -- prettier --check 'web/page/web/**/*.js' web/site/site.js
+	npm exec --yes --package=typescript@5.9.3 -- tsc --project internal/service/page/tsconfig.json
+	npm exec --yes --package=prettier@3.10.2 -- prettier --check 'internal/service/page/web/**/*.js' internal/dev/site/site.js
 ##! format the code, and tidy go.mod
-fix: ; gofmt -w . && go mod tidy && npm exec --yes --package=prettier@3.10.2 -- prettier --write 'web/page/web/**/*.js' web/site/site.js
+fix: ; gofmt -w . && go mod tidy && npm exec --yes --package=prettier@3.10.2 -- prettier --write 'internal/service/page/web/**/*.js' internal/dev/site/site.js
 have-erlang: ; @command -v erlc >/dev/null || { echo 'This needs Erlang/OTP 25 or later: apt install erlang-base, or brew install erlang.' >&2; exit 1; }
 ERLC = erlc -Werror +debug_info +warn_export_vars +warn_unused_import
 lint-erlang: have-erlang
@@ -113,20 +113,20 @@ reference: bin/test/veche
 	$(PREBUILT) $(TEST) -run '^TestReference_' ./cmd/veche ./internal/daemon/config ./test/manual -args -write-reference
 ## draw the pictures of the manual
 picture: bin/test/veche
-	go run ./web/figures -picture docs/teach/model.png
-	go run ./web/figures -dashboard docs/operate/dashboard.png
+	go run ./internal/dev/figures -picture docs/teach/model.png
+	go run ./internal/dev/figures -dashboard docs/operate/dashboard.png
 ## compile the model for the browser
-model: ; @go run ./web/model/build
+model: ; @go run ./internal/sim/model/build
 ## draw the paper's figures into bin/figures
-figures: model ; go run ./web/figures -dir bin/figures
+figures: model ; go run ./internal/dev/figures -dir bin/figures
 ## repeat the paper's figure 16 in the simulator
 figure16: ; mkdir -p bin && go run $(LAB) ./cmd/veche sim figure16 --svg bin/figure16.svg $(ARGS)
 ## plot what faulty links cost
 links: ; mkdir -p bin && go run $(LAB) ./cmd/veche sim links --svg bin/links.svg $(ARGS)
 
-include web/site/site.mk
+include internal/dev/site/site.mk
 include deploy/package.mk
 include deploy/publish.mk
 include test/suites.mk
 include test/searches.mk
-include bench/bench.mk
+include internal/local/bench/bench.mk

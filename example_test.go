@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"veche"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // One member is a cluster as well, of which little can fail. With three of them, each in a

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"veche/secure"
-	"veche/secure/securetest"
+	"veche/internal/sys/secure"
+	"veche/internal/sys/secure/securetest"
 )
 
 // list is a state machine: all commands, in order.

@@ -19,8 +19,8 @@ import (
 
 	"veche/host"
 	"veche/internal/sys/relay"
+	"veche/internal/sys/secure"
 	"veche/raft"
-	"veche/secure"
 	"veche/transport"
 	"veche/wal"
 )

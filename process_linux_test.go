@@ -22,8 +22,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"veche/internal/dev/testenv"
-	"veche/secure"
-	"veche/secure/securetest"
+	"veche/internal/sys/secure"
+	"veche/internal/sys/secure/securetest"
 )
 
 // A member and the rest of its process do not disturb each other.

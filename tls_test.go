@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"veche/internal/dev/testenv"
-	"veche/secure"
-	"veche/secure/securetest"
+	"veche/internal/sys/secure"
+	"veche/internal/sys/secure/securetest"
 )
 
 // Goal: members with keys found a cluster, accept a new one by an invitation, refuse all who have

@@ -35,19 +35,19 @@ search: power-cuts fixed-seeds seeds terms deploy-terms whole store-faults space
 ## interrupt Pebble at random moments
 power-cuts: ; $(LAZY_GC) $(TEST) -v -run PowerCuts ./internal/state/values/engine -args -power-cuts $(or $(CUTS),1000)
 ## run 1,000 fixed seeds of the simulator
-fixed-seeds: ; $(LAZY_GC) $(TEST) -v -run HoldInvariants ./sim/check -args -seeds 1000
+fixed-seeds: ; $(LAZY_GC) $(TEST) -v -run HoldInvariants ./internal/sim/check -args -seeds 1000
 ## run random seeds of the simulator
-seeds: ; $(LAZY_GC) $(VECHE) sim run --seeds $(SEEDS) --first $(SEED)0001 --sizes $(SIZES) --full --keep sim/check/testdata/seeds
+seeds: ; $(LAZY_GC) $(VECHE) sim run --seeds $(SEEDS) --first $(SEED)0001 --sizes $(SIZES) --full --keep internal/sim/check/testdata/seeds
 ## simulate masters' terms and client leases
-terms: ; $(LAZY_GC) $(TEST) -v -run 'NeverTwo|KeepTheirWord' ./sim/terms -args -terms $(TERMS) -raft-terms $(RAFT_TERMS) -leases $(LEASES)
+terms: ; $(LAZY_GC) $(TEST) -v -run 'NeverTwo|KeepTheirWord' ./internal/sim/terms -args -terms $(TERMS) -raft-terms $(RAFT_TERMS) -leases $(LEASES)
 ## simulate deploys of ephemeral candidates
-deploy-terms: ; $(TEST) -v -run NeverTwo ./sim/deploys -args -terms $(DEPLOY_TERMS)
+deploy-terms: ; $(TEST) -v -run NeverTwo ./internal/sim/deploys -args -terms $(DEPLOY_TERMS)
 ## run the whole product with random features and faults
 whole: ; $(LAZY_GC) $(TEST) -timeout 2h -v -run Whole_ ./test/whole -args -runs $(RUNS) -first $(SEED)0001
 ## run stewards on PostgreSQL with random faults
 store-faults: bin/test/veche ; VECHE_TEST_SEED=$(SEED) $(PREBUILT) $(TEST) -tags postgres -v -run Store_Keeps ./test/postgres -args -store-decks $(or $(DECKS),24)
 ## simulate full and damaged disks
-space: ; $(LAZY_GC) $(TEST) -v ./sim/space -args -seeds $(SPACE_SEEDS) -first $(SEED)0001
+space: ; $(LAZY_GC) $(TEST) -v ./internal/sim/space -args -seeds $(SPACE_SEEDS) -first $(SEED)0001
 ## change the leader while its timing moves
 changes: ; $(TEST) -v -run TimingMoves . -args -changes $(CHANGES)
 LEADER_DEATHS = $(PREBUILT) $(TEST) -v -run DiesWithItsLeader ./test/library -args -death-heap-mib 1024 -death-timeout 0
@@ -56,7 +56,7 @@ leader-deaths: bin/test/veche ; $(LEADER_DEATHS) -deaths 100 && $(LEADER_DEATHS)
 ## restore a large backup of the library
 large-restore: ; $(TEST) -v -run InBoundedMemory . -args -backup-mib 1024 -backup-log-mib 0
 ## run more cases of the property tests
-properties: ; RAPID_CHECKS=$(CHECKS) $(TEST) . ./raft ./internal/consensus/replica ./store ./internal/service/watch ./internal/service ./internal/protocols/etcdapi ./internal/service/monitor
+properties: ; RAPID_CHECKS=$(CHECKS) $(TEST) . ./raft ./internal/consensus/replica ./internal/state/store ./internal/service/watch ./internal/service ./internal/protocols/etcdapi ./internal/service/monitor
 ## visit all states of a few cores, and of a few founders
 explore:
 	$(VECHE) sim explore $(if $(STATES),--states $(STATES))

@@ -20,7 +20,7 @@ compile: bin/test/veche
 	@$(COMPILE) -tags $(TAGS) ./... >/dev/null
 	@$(COMPILE) -tags system $(SMOKE_PACKAGES) ./test/products >/dev/null
 	@$(COMPILE) -tags clients ./test/clients >/dev/null
-	@$(COMPILE) -tags postgres ./test/postgres ./internal/steward/pgstore >/dev/null
+	@$(COMPILE) -tags postgres ./test/postgres ./internal/elect/pgstore >/dev/null
 	@CGO_ENABLED=1 $(COMPILE) -race $(RACE_SLICE) ./test/whole >/dev/null
 ## compile all suites and their programs
 suites: bin/test/veche bin/test/veche-race bin/test/etcd bin/test/etcdctl bin/test/etcdutl
@@ -49,7 +49,7 @@ test-smoke: bin/test/veche
 	$(PREBUILT) $(TEST) ./test/products
 	$(PREBUILT) $(TEST) -tags clients -run '^TestKilledMaster_' ./test/clients
 	$(PREBUILT) $(TEST) -tags postgres -run '^TestSmoke_' ./test/postgres
-	$(TEST) -tags postgres -parallel 4 ./internal/steward/pgstore
+	$(TEST) -tags postgres -parallel 4 ./internal/elect/pgstore
 ## run the tests of make test at full size, and the long ones; PKG selects packages
 test-sizes: ; $(LAZY_GC) $(TEST) -tags= $(or $(PKG),./...)
 # These files of the virtual tier have tests on whole servers that -short leaves out, or rows of them.
@@ -103,16 +103,16 @@ race-long:
 # A regular expression for the names of the mutants to run. With ARGS=-short, make mutants counts what make test catches.
 NAME = all
 ##! check that each planted bug is found; NAME selects some
-mutants: ; $(TEST) -tags mutants -v -run Pinned ./sim/mutants $(ARGS) -args -plant '$(value NAME)'
+mutants: ; $(TEST) -tags mutants -v -run Pinned ./test/mutants $(ARGS) -args -plant '$(value NAME)'
 ## look for a test that finds a mutant
-mutants-search: ; go test -tags mutants -count=1 -v -timeout 6h -run AreFound ./sim/mutants -args -plant '$(value NAME)' $(ARGS)
+mutants-search: ; go test -tags mutants -count=1 -v -timeout 6h -run AreFound ./test/mutants -args -plant '$(value NAME)' $(ARGS)
 # Fewer seeds show that the lab's core with all rules is the real one; make lab-long runs all.
 FEWER_SEEDS = -short
 ## disable Raft's rules one by one
 lab:
-	$(LAZY_GC) $(TEST) $(LAB) -tags lab,system ./web/model/... ./sim
+	$(LAZY_GC) $(TEST) $(LAB) -tags lab,system ./internal/sim/model/... ./internal/sim
 	$(LAZY_GC) $(TEST) $(LAB) ./raft
-	$(LAZY_GC) $(TEST) $(LAB) $(FEWER_SEEDS) -v -run Lab ./sim/lab
+	$(LAZY_GC) $(TEST) $(LAB) $(FEWER_SEEDS) -v -run Lab ./internal/sim/lab
 ## run servers under network and disk faults; needs root and Elixir
 test-faults: bin/test/veche bin/test/veche-race bin/test/etcdctl
 	$(PREBUILT) $(TEST) -parallel 2 -tags faults -v -short ./test/faults ./test/volumes
@@ -122,7 +122,7 @@ AXE = $(AXE_HOME)/node_modules/axe-core/axe.min.js
 $(AXE): ; npm install --silent --no-save --prefix "$(AXE_HOME)" axe-core@$(AXE_VERSION)
 ## test the model, the dashboard and the site in Chromium
 test-browser: bin/test/veche site $(AXE)
-	AXE_CORE="$(AXE)" $(PREBUILT) $(TEST) -p 1 -parallel 2 -tags browser -v ./test/browser ./web/figures $(ARGS)
+	AXE_CORE="$(AXE)" $(PREBUILT) $(TEST) -p 1 -parallel 2 -tags browser -v ./test/browser ./internal/dev/figures $(ARGS)
 ETCD_TEST = cd test/etcd && $(PREBUILT) $(TEST) -v . -diffseed $(SEED)
 ## test with etcd's own clients and tools; needs root
 test-etcdctl: bin/test/veche bin/test/etcd bin/test/etcdctl bin/test/etcdutl ; $(ETCD_TEST) -parallel 3
@@ -131,7 +131,7 @@ test-kubernetes: bin/test/veche bin/test/etcd bin/test/etcdctl bin/test/etcdutl 
 ## test with PostgreSQL and PgBouncer; needs root
 test-postgres: bin/test/veche
 	$(PREBUILT) $(TEST) -tags postgres -v -run '^TestTable_' ./test/compat
-	$(PREBUILT) $(TEST) -p 1 -tags postgres -v ./internal/steward/postgres ./internal/steward/pgstore ./test/postgres
+	$(PREBUILT) $(TEST) -p 1 -tags postgres -v ./internal/elect/postgres ./internal/elect/pgstore ./test/postgres
 ## keep a small Kubernetes running, to try manifests; needs root
 try-kubernetes: have-erlang bin/test/veche ; @$(PREBUILT) $(TEST) -timeout 0 -tags kubernetes,playground -v -run Playground_ ./test/kubernetes
 ## test the packages for Erlang, Python and Go

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"net"
 
+	"veche/internal/sys/secure"
 	"veche/raft"
-	"veche/secure"
 )
 
 // errNotAdmitted is the error of a dial that Config.Admit has ended.

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
+	"veche/internal/sys/secure/securetest"
 	"veche/raft"
-	"veche/secure/securetest"
 )
 
 // BenchmarkSend_Queue measures Send for one message: route, encode, queue. The queue is

@@ -16,9 +16,9 @@ import (
 
 	"veche/internal/dev/testenv"
 	"veche/internal/sys/network"
+	"veche/internal/sys/secure"
+	"veche/internal/sys/secure/securetest"
 	"veche/raft"
-	"veche/secure"
-	"veche/secure/securetest"
 )
 
 // proxy ends TCP between a node and another one that dials it at addr.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"veche/internal/sys/network"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // lane is the sending half of a lane to a peer: a queue, and the goroutine that keeps a

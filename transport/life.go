@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"veche/internal/sys/network"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // When a process is killed, Linux frees its memory before it closes its sockets. With 1 GiB

@@ -23,9 +23,9 @@ import (
 	"veche/internal/dev/testenv"
 	"veche/internal/dev/testpki"
 	"veche/internal/sys/network"
+	"veche/internal/sys/secure"
+	"veche/internal/sys/secure/securetest"
 	"veche/raft"
-	"veche/secure"
-	"veche/secure/securetest"
 )
 
 // childMemory is how many MiB of memory the child process uses.

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"veche/internal/sys/network"
+	"veche/internal/sys/secure"
 	"veche/raft"
-	"veche/secure"
 )
 
 // laneNotice is in the hello of a connection that only reads a notice: a short text of the

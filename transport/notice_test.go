@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
+	"veche/internal/sys/secure"
+	"veche/internal/sys/secure/securetest"
 	"veche/raft"
-	"veche/secure"
-	"veche/secure/securetest"
 )
 
 // Goal: members read a notice with and without a Transport, and with keys no other client does, nor

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"veche/internal/sys/network"
+	"veche/internal/sys/secure/securetest"
 	"veche/raft"
-	"veche/secure/securetest"
 )
 
 // Goal: Send writes small messages itself, also with TLS, and yet never waits for a peer that reads nothing.

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"veche/internal/sys/network"
+	"veche/internal/sys/secure"
 	"veche/raft"
-	"veche/secure"
 )
 
 // laneRequests is in the hello of a connection that then carries the application's own requests and

@@ -20,9 +20,9 @@ import (
 
 	"veche/internal/dev/child"
 	"veche/internal/dev/testenv"
+	"veche/internal/sys/secure"
+	"veche/internal/sys/secure/securetest"
 	"veche/raft"
-	"veche/secure"
-	"veche/secure/securetest"
 )
 
 // openKeys returns the keys of a member of c, called n and its id, which log to j.

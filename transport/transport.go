@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"veche/internal/sys/network"
+	"veche/internal/sys/secure"
 	"veche/raft"
-	"veche/secure"
 )
 
 // Config configures a Transport. Self, Boot, Listener and Receive are required.

@@ -14,9 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"veche/internal/sys/secure"
+	"veche/internal/sys/secure/securetest"
 	"veche/raft"
-	"veche/secure"
-	"veche/secure/securetest"
 )
 
 // Goal: messages arrive whole and in order within a lane. Method: numbered messages in both

@@ -7,9 +7,9 @@ import (
 
 	"veche/internal/daemon"
 	"veche/internal/daemon/datadir"
+	"veche/internal/daemon/server"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
-	"veche/server"
 )
 
 // Goal: if only one server was restored, no message leads to an empty cluster or drops the restored

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"unsafe"
 
-	"veche/internal/steward/postgres"
+	"veche/internal/elect/postgres"
 )
 
 // hidePasswords overwrites passwords and the URLs of databases in the memory from which the process list shows this

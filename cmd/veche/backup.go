@@ -24,12 +24,12 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/cli/view"
 	"veche/internal/daemon/repair"
+	"veche/internal/daemon/server"
 	"veche/internal/protocols/etcdimport"
 	"veche/internal/service"
 	"veche/internal/service/api"
 	"veche/internal/service/memory"
-	"veche/server"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 const backupLong = `Write all keys of a running cluster to FILE, with everything that any member has

@@ -9,11 +9,11 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/repair"
+	"veche/internal/daemon/server"
 	"veche/internal/protocols/etcdfile"
 	"veche/internal/protocols/etcdimport"
 	"veche/internal/service"
 	"veche/internal/state/values/scratch"
-	"veche/server"
 )
 
 // unhashedStream begins the refusal of a snapshot without a hash from a pipe. Pipes are often cut at the end of a page.

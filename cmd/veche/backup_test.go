@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"veche/internal/daemon/cli"
+	"veche/internal/daemon/server"
 	"veche/internal/dev/child"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
-	"veche/server"
 )
 
 // Goal: a backup of a running cluster becomes a new one, by the commands and messages

@@ -15,9 +15,9 @@ import (
 	"veche/internal/protocols/etcdimport"
 	"veche/internal/protocols/zkfile"
 	"veche/internal/service"
+	"veche/internal/state/store"
 	"veche/internal/state/values/scratch"
 	"veche/internal/state/zkwire"
-	"veche/store"
 )
 
 // saveTree writes a dataDir of ZooKeeper under a temporary name, and renames it once it is whole.

@@ -16,7 +16,7 @@ import (
 	"veche/internal/daemon/certstore"
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/config"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 const certsLong = `Make certificates for a cluster. Each server and client gets a directory for --tls.

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"unicode/utf16"
 
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // keyFiles is a directory of veche certs with two authorities. Each has revoked a client.

@@ -15,7 +15,7 @@ import (
 
 	"veche/internal/dev/memnet"
 	"veche/internal/dev/testbed"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // certs runs veche certs in dir, and returns what it prints for programs.

@@ -17,10 +17,10 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"veche/internal/daemon/cli"
+	"veche/internal/elect/etcdclient"
+	"veche/internal/elect/pgstore"
+	"veche/internal/elect/steward"
 	"veche/internal/rules/election"
-	"veche/internal/steward"
-	"veche/internal/steward/etcdclient"
-	"veche/internal/steward/pgstore"
 )
 
 const (

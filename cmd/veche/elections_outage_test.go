@@ -13,7 +13,7 @@ import (
 
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
-	"veche/internal/steward"
+	"veche/internal/elect/steward"
 )
 
 // An outage leaves three candidates without a master. The last one is the master when it begins.

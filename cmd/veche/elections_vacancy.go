@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"veche/internal/steward"
+	"veche/internal/elect/steward"
 )
 
 // explainVacancy names the cause if an election has no master since the cluster lacks room.

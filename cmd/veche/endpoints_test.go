@@ -8,8 +8,8 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/cli/view"
+	"veche/internal/daemon/server"
 	"veche/internal/dev/testbed"
-	"veche/server"
 )
 
 // Goal: servers of two clusters are told apart, and no command goes to one of them by

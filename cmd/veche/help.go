@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"veche/internal/daemon/cli"
-	"veche/internal/steward/electcmd"
+	"veche/internal/elect/electcmd"
 )
 
 // addGroup adds commands to root, which lists them under a title.

@@ -7,8 +7,8 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/dev/testbed"
-	"veche/secure"
-	"veche/secure/securetest"
+	"veche/internal/sys/secure"
+	"veche/internal/sys/secure/securetest"
 )
 
 // certify gives all members and the test the keys of a new authority, and returns that.

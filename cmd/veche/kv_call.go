@@ -20,7 +20,7 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/cli/view"
-	"veche/internal/steward/pgstore"
+	"veche/internal/elect/pgstore"
 )
 
 // A kvCall is a command that reads or changes keys.

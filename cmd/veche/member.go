@@ -22,9 +22,9 @@ import (
 	"veche/internal/daemon/cli/view"
 	"veche/internal/daemon/config"
 	"veche/internal/daemon/datadir"
+	"veche/internal/daemon/server"
 	"veche/internal/sys/endpoint"
-	"veche/secure"
-	"veche/server"
+	"veche/internal/sys/secure"
 )
 
 const memberLong = `Show the members of a cluster, and change them while it runs. MEMBER is a name, an

@@ -13,8 +13,8 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/cli/view"
 	"veche/internal/daemon/config"
-	"veche/secure"
-	"veche/server"
+	"veche/internal/daemon/server"
+	"veche/internal/sys/secure"
 )
 
 const memberAddLong = `Add a member that the others reach at PEER (host:port). First it is a learner: it gets

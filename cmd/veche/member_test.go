@@ -12,10 +12,10 @@ import (
 
 	"veche/internal/daemon"
 	"veche/internal/daemon/cli"
+	"veche/internal/daemon/server"
 	"veche/internal/dev/child"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
-	"veche/server"
 )
 
 func TestJoin_OneCommandMakesAVoter(t *testing.T) {

@@ -16,8 +16,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"veche/internal/daemon/cli"
-	"veche/server"
-	"veche/web/page"
+	"veche/internal/daemon/server"
+	"veche/internal/service/page"
 )
 
 const modelLong = `Show the interactive model of the algorithm in a browser: servers, messages, logs and

@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"veche/internal/daemon/cli"
-	"veche/web/page"
+	"veche/internal/service/page"
 )
 
 // Goal: a wrong address is the caller's mistake. Method: an impossible one.

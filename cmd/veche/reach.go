@@ -8,7 +8,7 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/platform"
-	"veche/internal/steward/reach"
+	"veche/internal/elect/reach"
 )
 
 // platformKey is that of a *platform.Platform in the context of a command that does not run on the real machine.

@@ -13,10 +13,10 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/config"
 	"veche/internal/daemon/repair"
+	"veche/internal/daemon/server"
 	"veche/internal/protocols/etcdimport"
 	"veche/internal/protocols/zkfile"
 	"veche/internal/service/memory"
-	"veche/server"
 )
 
 const restoreLong = `Make a data directory from a backup: a new cluster, with its own id. FILE is from

@@ -19,9 +19,9 @@ import (
 	"veche/internal/dev/testenv"
 	"veche/internal/protocols/etcdfile"
 	"veche/internal/rules/founding/restored"
+	"veche/internal/state/store"
+	"veche/internal/sys/secure"
 	"veche/raft"
-	"veche/secure"
-	"veche/store"
 )
 
 // savedWith returns a file in etcd's format of a cluster with all members, and the keys k0 up to some number.

@@ -17,8 +17,8 @@ import (
 	"veche/internal/daemon/repair"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
+	"veche/internal/state/store"
 	"veche/internal/state/znode"
-	"veche/store"
 )
 
 // bothBackups returns a backup of a server in each format, in a directory of their own.

@@ -21,7 +21,7 @@ import (
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/internal/protocols/etcdfile"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // etcdSnapshot returns a snapshot in etcd's format with the key a at revision 3 and a short lock, and its file.

@@ -15,7 +15,7 @@ import (
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/internal/dev/testpki"
-	"veche/secure/securetest"
+	"veche/internal/sys/secure/securetest"
 )
 
 // Goal: every port of a server refuses all who have no business there, and the log says what to

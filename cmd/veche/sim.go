@@ -13,9 +13,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"veche/internal/daemon/cli"
+	"veche/internal/sim"
+	"veche/internal/sim/check"
 	"veche/raft"
-	"veche/sim"
-	"veche/sim/check"
 )
 
 // The bounds of a simulation from the command line: beyond them a number is a

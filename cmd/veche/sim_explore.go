@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"veche/internal/daemon/cli"
-	"veche/sim/explore"
+	"veche/internal/sim/explore"
 )
 
 // maxExploreStates is what fits into the memory of a large machine, at 32 bytes

@@ -11,11 +11,11 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"veche/bench"
 	"veche/internal/daemon/cli"
+	"veche/internal/local/bench"
+	"veche/internal/sim"
+	"veche/internal/sim/lab"
 	"veche/raft"
-	"veche/sim"
-	"veche/sim/lab"
 )
 
 const figure16Long = `Crash the leader of five servers again and again in virtual time, and measure how

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"veche/internal/sim/lab"
 	"veche/raft"
-	"veche/sim/lab"
 )
 
 // Goal: what veche bench election --json writes is read, and what it does not

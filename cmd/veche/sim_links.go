@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"veche/internal/daemon/cli"
+	"veche/internal/sim"
+	"veche/internal/sim/lab"
 	"veche/raft"
-	"veche/sim"
-	"veche/sim/lab"
 )
 
 const linksLong = `Let links between five servers fail in seven ways, with a proposal every 100 ms, and

@@ -10,7 +10,7 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/cli/view"
-	"veche/server"
+	"veche/internal/daemon/server"
 )
 
 const skipLong = `Let the cluster skip one entry of its log that crashes the servers that apply it.

@@ -16,7 +16,7 @@ import (
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/internal/dev/testpki"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // Goal: status and metrics tell of a certificate near its end, and of its successor. Method: a server whose peer

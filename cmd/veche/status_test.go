@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"veche/internal/daemon/cli/view"
+	"veche/internal/daemon/server"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/internal/service/api"
-	"veche/server"
 )
 
 // fakePort serves HTTP on a further machine, and returns the address.

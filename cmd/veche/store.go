@@ -15,8 +15,8 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/platform"
-	"veche/internal/steward/pgstore"
-	"veche/internal/steward/reach"
+	"veche/internal/elect/pgstore"
+	"veche/internal/elect/reach"
 )
 
 // withStore adds the flag --store to a command.

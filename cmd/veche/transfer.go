@@ -11,7 +11,7 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/cli/view"
-	"veche/server"
+	"veche/internal/daemon/server"
 )
 
 const transferLong = `Hand leadership over to the voter of --to, or to the best one. The leader first

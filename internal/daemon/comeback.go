@@ -11,12 +11,12 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/cli/view"
 	"veche/internal/daemon/datadir"
+	"veche/internal/daemon/server"
 	"veche/internal/rules/founding/comeback"
 	"veche/internal/rules/founding/voterlist"
 	"veche/internal/service/api"
 	"veche/internal/sys/endpoint"
 	"veche/raft"
-	"veche/server"
 )
 
 // A listed voter whose directory is empty or outdated stops its member, and joins as a new one by the rules of

@@ -11,8 +11,8 @@ import (
 	"veche/internal/daemon/cli/view"
 	"veche/internal/daemon/config"
 	"veche/internal/daemon/datadir"
+	"veche/internal/daemon/server"
 	"veche/raft"
-	"veche/server"
 	"veche/wal"
 )
 

@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"veche/internal/daemon/cli/view"
+	"veche/internal/daemon/server"
 	"veche/internal/service/api"
-	"veche/server"
 )
 
 // Goal: a server gives up its data only if the cluster has removed it, and waits for a new member at its

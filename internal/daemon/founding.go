@@ -15,9 +15,9 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/cli/view"
 	"veche/internal/daemon/datadir"
+	"veche/internal/daemon/server"
 	"veche/internal/rules/founding"
 	"veche/raft"
-	"veche/server"
 	"veche/wal"
 )
 

@@ -8,10 +8,10 @@ import (
 	"veche/host"
 	"veche/internal/daemon/config"
 	"veche/internal/daemon/peerguard"
+	"veche/internal/daemon/server"
 	"veche/internal/service"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/server"
-	"veche/store"
 	"veche/transport"
 )
 

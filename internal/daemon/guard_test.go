@@ -24,9 +24,9 @@ import (
 	"veche/internal/dev/testpki"
 	"veche/internal/service/api"
 	"veche/internal/sys/network"
+	"veche/internal/sys/secure"
+	"veche/internal/sys/secure/securetest"
 	"veche/raft"
-	"veche/secure"
-	"veche/secure/securetest"
 	"veche/transport"
 )
 

@@ -5,7 +5,7 @@ import (
 
 	"veche/internal/daemon/cli/view"
 	"veche/internal/daemon/datadir"
-	"veche/server"
+	"veche/internal/daemon/server"
 )
 
 // compaction returns how much history this server keeps while it leads. etcd discards none without a setting.

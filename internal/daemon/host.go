@@ -8,10 +8,10 @@ import (
 	"veche/host"
 	"veche/internal/consensus/survivor"
 	"veche/internal/daemon/config"
+	"veche/internal/daemon/server"
+	"veche/internal/state/store"
 	"veche/internal/sys/endpoint"
 	"veche/raft"
-	"veche/server"
-	"veche/store"
 	"veche/transport"
 )
 

@@ -18,10 +18,10 @@ import (
 	"veche/host"
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/cli/view"
+	"veche/internal/daemon/server"
 	"veche/internal/service/api"
+	"veche/internal/sys/secure"
 	"veche/raft"
-	"veche/secure"
-	"veche/server"
 	"veche/wal"
 )
 

@@ -9,9 +9,9 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/cli/view"
 	"veche/internal/daemon/config"
+	"veche/internal/daemon/server"
 	"veche/internal/service/api"
 	"veche/internal/sys/endpoint"
-	"veche/server"
 )
 
 // With --initial-cluster-state=existing a server joins as in etcd: an operator has added it, and it

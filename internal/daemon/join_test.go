@@ -15,10 +15,10 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/config"
+	"veche/internal/daemon/server"
 	"veche/internal/dev/memnet"
 	"veche/internal/dev/testenv"
 	"veche/internal/sys/network"
-	"veche/server"
 )
 
 // Goal: a server that takes the place of a lost one is not sent away because a member lags

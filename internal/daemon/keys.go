@@ -18,8 +18,8 @@ import (
 	"veche/internal/daemon/datadir"
 	"veche/internal/service/api"
 	"veche/internal/sys/endpoint"
+	"veche/internal/sys/secure"
 	"veche/raft"
-	"veche/secure"
 	"veche/transport"
 )
 

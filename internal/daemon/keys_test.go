@@ -7,7 +7,7 @@ import (
 
 	"veche/internal/daemon/certstore"
 	"veche/internal/dev/testenv"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // Goal: with keys, a server needs no addresses on its command line, and those that are there

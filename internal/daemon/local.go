@@ -11,8 +11,8 @@ import (
 	"veche/host"
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/datadir"
+	"veche/internal/daemon/server"
 	"veche/raft"
-	"veche/server"
 	"veche/wal"
 )
 

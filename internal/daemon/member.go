@@ -11,8 +11,8 @@ import (
 	"veche/host"
 	"veche/internal/daemon/peerguard"
 	"veche/internal/daemon/repair"
+	"veche/internal/daemon/server"
 	"veche/raft"
-	"veche/server"
 	"veche/wal"
 )
 

@@ -13,10 +13,10 @@ import (
 	"veche/internal/consensus/reserve"
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/datadir"
+	"veche/internal/daemon/server"
 	"veche/internal/service"
 	"veche/internal/service/memory"
 	"veche/raft"
-	"veche/server"
 )
 
 // limitMemory finds the memory of the process, and lowers the settings that need more. The

@@ -24,8 +24,8 @@ import (
 	"veche/internal/dev/testpki"
 	"veche/internal/sys/endpoint"
 	"veche/internal/sys/network"
-	"veche/secure"
-	"veche/secure/securetest"
+	"veche/internal/sys/secure"
+	"veche/internal/sys/secure/securetest"
 )
 
 // dialURL connects to a URL with crypto/tls, as another program would.

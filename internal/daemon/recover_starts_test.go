@@ -15,12 +15,12 @@ import (
 	"veche/internal/daemon/config"
 	"veche/internal/daemon/datadir"
 	"veche/internal/daemon/repair"
+	"veche/internal/daemon/server"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/internal/rules/founding/successor"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/server"
-	"veche/store"
 	"veche/wal"
 )
 

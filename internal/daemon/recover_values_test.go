@@ -21,10 +21,10 @@ import (
 	"veche/internal/daemon/repair"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
+	"veche/internal/state/store"
 	"veche/internal/state/values"
 	"veche/internal/state/values/engine"
 	"veche/raft"
-	"veche/store"
 	"veche/wal"
 )
 

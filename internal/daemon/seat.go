@@ -14,8 +14,8 @@ import (
 	"veche/internal/rules/founding/diskless"
 	"veche/internal/service"
 	"veche/internal/sys/endpoint"
+	"veche/internal/sys/secure"
 	"veche/raft"
-	"veche/secure"
 	"veche/wal"
 )
 

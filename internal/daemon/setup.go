@@ -7,7 +7,7 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/config"
 	"veche/internal/rules/founding"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // A setup is what a server runs with: its configuration, which it only reads, and what it learns

@@ -19,11 +19,11 @@ import (
 	"veche/internal/daemon/config"
 	"veche/internal/daemon/datadir"
 	"veche/internal/daemon/repair"
+	"veche/internal/daemon/server"
 	"veche/internal/service"
 	"veche/internal/service/memory"
 	"veche/internal/sys/endpoint"
 	"veche/raft"
-	"veche/server"
 	"veche/transport"
 	"veche/wal"
 )

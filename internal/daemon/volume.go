@@ -14,9 +14,9 @@ import (
 	"veche/internal/daemon/config"
 	"veche/internal/daemon/datadir"
 	"veche/internal/daemon/platform"
+	"veche/internal/daemon/server"
 	"veche/internal/service"
 	"veche/internal/sys/recent"
-	"veche/server"
 )
 
 // A volume is the file system of a data directory. It implements service.Volume.

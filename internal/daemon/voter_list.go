@@ -11,13 +11,13 @@ import (
 
 	"veche/host"
 	"veche/internal/daemon/cli/view"
+	"veche/internal/daemon/server"
 	"veche/internal/rules/founding/comeback"
 	"veche/internal/rules/founding/voterlist"
 	"veche/internal/service"
 	"veche/internal/service/api"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/server"
-	"veche/store"
 )
 
 // Each listed voter works out what the lists ask for, since it is not ready while a change is due. The leader proposes

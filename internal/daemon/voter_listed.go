@@ -9,12 +9,12 @@ import (
 	"time"
 
 	"veche/host"
+	"veche/internal/daemon/server"
 	"veche/internal/rules/founding/voterlist"
 	"veche/internal/service"
 	"veche/internal/service/api"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/server"
-	"veche/store"
 	"veche/transport"
 )
 

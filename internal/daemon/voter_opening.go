@@ -9,8 +9,8 @@ import (
 	"veche/internal/daemon/datadir"
 	"veche/internal/rules/founding/successor"
 	"veche/internal/service"
+	"veche/internal/state/store"
 	"veche/internal/sys/recent"
-	"veche/store"
 )
 
 // node is the host as the server of a member sees it.

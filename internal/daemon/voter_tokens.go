@@ -11,7 +11,7 @@ import (
 	"veche/internal/rules/founding/successor"
 	"veche/internal/rules/founding/voterlist"
 	"veche/internal/service"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // A listed voter takes no write while it knows a larger token than its cluster has; see successor.Revival. It knows

@@ -17,9 +17,9 @@ import (
 	"veche/internal/rules/chronicle"
 	"veche/internal/service/api"
 	"veche/internal/service/memory"
+	"veche/internal/state/store"
 	"veche/internal/state/values/scratch"
 	"veche/raft"
-	"veche/store"
 )
 
 // A backup is the state of a cluster as one stream, which Maintenance.Snapshot sends;

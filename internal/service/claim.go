@@ -9,7 +9,7 @@ import (
 
 	"veche/host"
 	"veche/internal/service/watch"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // A claim is the key of a client in the queue for a lock or an election. As in etcd's own

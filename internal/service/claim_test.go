@@ -9,7 +9,7 @@ import (
 
 	"veche/internal/dev/testenv"
 	"veche/internal/service/watch"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // Goal: a request does not lose its lock to an earlier one with the same lease whose client

@@ -13,8 +13,8 @@ import (
 	"veche/host"
 	"veche/internal/consensus/replica"
 	"veche/internal/service/api"
+	"veche/internal/state/store"
 	"veche/internal/state/values"
-	"veche/store"
 )
 
 // awaitRepair is how a reader waits for a damaged value.

@@ -6,7 +6,7 @@ import (
 	"context"
 
 	"veche/internal/service/watch"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // IfLeads executes an operation if the key of a leader, which was created at a revision, still exists.

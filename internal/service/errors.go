@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"veche/host"
+	"veche/internal/state/store"
 	"veche/internal/state/values"
-	"veche/store"
 )
 
 // Errors of requests, beside those of host and store.

@@ -6,7 +6,7 @@ import (
 	"io"
 
 	"veche/host"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // An Exporter writes a store in the format of another system. A stale one may lack acknowledged writes.

@@ -6,7 +6,7 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // A KeysHash is the result of HashKV.

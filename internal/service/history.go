@@ -3,7 +3,7 @@ package service
 import (
 	"time"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // Compaction is how much history is kept, as etcd's --auto-compaction-mode and

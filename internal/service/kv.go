@@ -6,7 +6,7 @@ import (
 	"errors"
 
 	"veche/host"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // The requests in this file must have passed their Check. A front end does that first, since it

@@ -9,7 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"veche/host"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 func everyKey() *store.Range { return &store.Range{Key: []byte{0}, End: []byte{0}} }

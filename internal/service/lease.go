@@ -9,8 +9,8 @@ import (
 
 	"veche/host"
 	"veche/internal/rules/leases"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // A Grant is a new lease.

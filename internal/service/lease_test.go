@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // Goal: each lease of a renewal gets its own answer, in whatever order the requests arrive. Method:

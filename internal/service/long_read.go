@@ -5,8 +5,8 @@ import (
 	"errors"
 
 	"veche/host"
+	"veche/internal/state/store"
 	"veche/internal/state/values"
-	"veche/store"
 )
 
 // readStore calls f with the store, as Read does. If reach says that f may look at many versions,

@@ -8,8 +8,8 @@ import (
 
 	"veche/host"
 	"veche/internal/dev/testenv"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 type hastyProtocol struct{ textProtocol }

@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"veche/internal/service/watch"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // pageCounts remembers the counts of the lists that clients read in pages at a past revision. Each

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // RangesOf returns the ranges whose versions a transaction may return.

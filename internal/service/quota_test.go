@@ -18,8 +18,8 @@ import (
 	"veche/internal/consensus/capacity"
 	"veche/internal/dev/testenv"
 	"veche/internal/service/memory"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // limitedService returns a service whose machine has a limit of memory.

@@ -10,8 +10,8 @@ import (
 
 	"veche/host"
 	"veche/internal/rules/leases"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // Every member renews the sessions of its clients, many at a time: by a read if they are kept, and

@@ -7,8 +7,8 @@ import (
 
 	"veche/host"
 	"veche/internal/rules/leases"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // logRenewals queues the renewals that need a command, so that a slow disk holds up no others. A lease is in the

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"veche/internal/dev/testenv"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // commitTime is how long a command of runRenewals takes.

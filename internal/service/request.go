@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // runRequest calls try with a context that respects the caller's deadline,

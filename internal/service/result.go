@@ -6,8 +6,8 @@ import (
 	"weak"
 
 	"veche/host"
+	"veche/internal/state/store"
 	"veche/internal/state/values"
-	"veche/store"
 )
 
 // A ResultSize is what a result holds, or will hold once its values are loaded.

@@ -5,9 +5,9 @@ import (
 	"context"
 	"testing"
 
+	"veche/internal/state/store"
 	"veche/internal/state/values"
 	"veche/raft"
-	"veche/store"
 )
 
 // fullRoom is a Room that has none for results, and calls a function while one waits.

@@ -10,7 +10,7 @@ import (
 	"veche/host"
 	"veche/internal/consensus/capacity"
 	"veche/internal/service/memory"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // Goal: the results of writes share one bound until their requests have room for them, or have ended. Method:

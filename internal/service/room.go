@@ -7,10 +7,10 @@ import (
 	"veche/internal/consensus/capacity"
 	"veche/internal/service/api"
 	"veche/internal/service/memory"
+	"veche/internal/state/store"
 	"veche/internal/state/values"
 	"veche/internal/sys/lazytimer"
 	"veche/raft"
-	"veche/store"
 )
 
 // A Volume is the file system of a data directory.

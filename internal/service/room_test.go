@@ -17,9 +17,9 @@ import (
 	"veche/internal/dev/testenv"
 	"veche/internal/rules/leases"
 	"veche/internal/service/memory"
+	"veche/internal/state/store"
 	"veche/internal/state/values"
 	"veche/raft"
-	"veche/store"
 )
 
 // A spaceRig is member 1 of two, with values on disk and a capacity of about 10 MiB. Only keep looks

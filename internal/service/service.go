@@ -13,10 +13,10 @@ import (
 	"veche/host"
 	"veche/internal/service/api"
 	"veche/internal/service/watch"
+	"veche/internal/state/store"
 	"veche/internal/state/values"
 	"veche/internal/sys/lazytimer"
 	"veche/raft"
-	"veche/store"
 )
 
 // Config configures a Service. No field may be nil.

@@ -13,8 +13,8 @@ import (
 
 	"veche/host"
 	"veche/internal/service/listen"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"veche/internal/consensus/capacity"
+	"veche/internal/state/store"
 	"veche/internal/sys/lazytimer"
 	"veche/raft"
-	"veche/store"
 )
 
 // A Space measures this member's room. While the member leads, it keeps the replicated quota within the

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // Goal: the history of the last period stays, and never more than a tenth beyond it, also after a change of leader.

@@ -12,9 +12,9 @@ import (
 	"veche/internal/rules/chronicle"
 	"veche/internal/service/memory"
 	"veche/internal/service/watch"
+	"veche/internal/state/store"
 	"veche/internal/state/values"
 	"veche/raft"
-	"veche/store"
 )
 
 // Machine is the state machine of a group: a store. Only the host calls its methods,

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"veche/host"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // A command of a later release halts the machine. One that is merely refused does not.

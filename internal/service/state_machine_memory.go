@@ -10,8 +10,8 @@ import (
 	"veche/host"
 	"veche/internal/consensus/capacity"
 	"veche/internal/service/memory"
+	"veche/internal/state/store"
 	"veche/internal/state/values"
-	"veche/store"
 )
 
 // machineMemory keeps a Machine within the memory of the process where the quota does not: while

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"veche/host"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // Goal: a snapshot has the state at the time of the call, and a damaged one changes

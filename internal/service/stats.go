@@ -3,7 +3,7 @@ package service
 import (
 	"sync/atomic"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // Stats are the numbers of a Service.

@@ -9,8 +9,8 @@ import (
 	"veche/host"
 	"veche/internal/rules/chronicle"
 	"veche/internal/rules/election"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 const (

@@ -5,8 +5,8 @@ import (
 
 	"veche/host"
 	"veche/internal/service/api"
+	"veche/internal/state/store"
 	"veche/internal/state/znode"
-	"veche/store"
 )
 
 // A TreeFollower learns what happens to ZooKeeper's tree, while nobody can read the store. Its methods must not block.

@@ -7,8 +7,8 @@ import (
 
 	"veche/host"
 	"veche/internal/consensus/capacity"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // ActorKey is the key of the *store.Actor in the context of a request. A request without one is of

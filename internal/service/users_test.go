@@ -12,7 +12,7 @@ import (
 	"veche/internal/dev/testenv"
 	"veche/internal/service/api"
 	"veche/internal/service/watch"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 var (

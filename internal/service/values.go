@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // Large values may be on disk. Whatever needs them takes a values.Hold before it reads the store, and loads

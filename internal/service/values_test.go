@@ -10,9 +10,9 @@ import (
 	"veche/host"
 	"veche/internal/consensus/replica"
 	"veche/internal/dev/testenv"
+	"veche/internal/state/store"
 	"veche/internal/state/values"
 	"veche/raft"
-	"veche/store"
 )
 
 // Goal: a member without a disk refuses a checkpoint before it installs it, and takes a snapshot. Method:

@@ -6,8 +6,8 @@ import (
 
 	"veche/host"
 	"veche/internal/rules/leases"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // A warden is a leases.Warden with a clock. The host's loop gives it notes, the applier gives it

@@ -5,7 +5,7 @@ import (
 
 	"veche/host"
 	"veche/internal/service/watch"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // Watch serves a stream of watches, as watch.Hub.Serve does.

@@ -8,8 +8,8 @@ import (
 
 	"veche/host"
 	"veche/internal/consensus/capacity"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // growthOf returns the most by which a command makes the store larger, as this member has it.

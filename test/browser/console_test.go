@@ -10,10 +10,10 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"veche/internal/consensus/progress"
+	"veche/internal/daemon/server"
 	"veche/internal/dev/testenv"
 	"veche/internal/service/api"
 	"veche/raft"
-	"veche/server"
 )
 
 // awaitHealth waits until the health has a level, and the console says each of the texts.

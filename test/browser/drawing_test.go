@@ -11,7 +11,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"veche/internal/dev/testenv"
-	"veche/web/model/scenes"
+	"veche/internal/sim/model/scenes"
 )
 
 // pause lets the page draw twice.

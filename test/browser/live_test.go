@@ -12,9 +12,9 @@ import (
 	"testing"
 	"time"
 
+	"veche/internal/daemon/server"
 	"veche/internal/dev/testenv"
-	"veche/server"
-	"veche/web/page"
+	"veche/internal/service/page"
 )
 
 // scene is a cluster as a test wants it: five members who all answer, n1 leads

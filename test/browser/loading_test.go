@@ -15,7 +15,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"veche/internal/dev/testenv"
-	"veche/web/page"
+	"veche/internal/service/page"
 )
 
 const modelFile = "/built/model.wasm.gz"

@@ -20,10 +20,10 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"veche/internal/dev/testenv"
+	"veche/internal/service/page"
+	"veche/internal/sim/model"
+	"veche/internal/sim/model/scenes"
 	"veche/raft"
-	"veche/web/model"
-	"veche/web/model/scenes"
-	"veche/web/page"
 )
 
 // What the page is to reach. Times are of its own clock; a frame is its share of

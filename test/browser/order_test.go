@@ -13,7 +13,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"veche/internal/dev/testenv"
-	"veche/web/page"
+	"veche/internal/service/page"
 )
 
 // openBroken opens the model's page from a server that does not have these files.

@@ -16,8 +16,8 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 
+	"veche/internal/daemon/server"
 	"veche/internal/dev/testenv"
-	"veche/server"
 )
 
 // replayed is what the model shows of a recording.

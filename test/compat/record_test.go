@@ -26,7 +26,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"veche/internal/dev/testbed"
-	"veche/internal/dev/zktest"
+	"veche/internal/local/zktest"
 	"veche/internal/service/api"
 	"veche/internal/state/zkwire"
 	"veche/test/internal/releases"
@@ -368,7 +368,7 @@ func (r recorder) surface(t *testing.T) {
 		return true
 	})
 	var files []string
-	for _, p := range []string{"server", "internal/*/api", "internal/*/etcdapi", "internal/*/monitor"} {
+	for _, p := range []string{"server", "internal/*/server", "internal/*/api", "internal/*/etcdapi", "internal/*/monitor"} {
 		more, err := filepath.Glob(filepath.Join(r.sources, p, "*.go"))
 		check(t, err)
 		files = append(files, more...)

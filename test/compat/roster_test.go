@@ -11,8 +11,8 @@ import (
 	"testing"
 
 	"veche/internal/dev/testbed"
+	"veche/internal/elect/kube"
 	"veche/internal/rules/founding/roster"
-	"veche/internal/steward/kube"
 	"veche/test/internal/releases"
 )
 

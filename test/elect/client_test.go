@@ -13,8 +13,8 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/dev/testbed"
+	"veche/internal/elect/etcdclient"
 	rules "veche/internal/rules/election"
-	"veche/internal/steward/etcdclient"
 	"veche/internal/sys/network"
 )
 

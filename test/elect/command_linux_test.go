@@ -19,8 +19,8 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/dev/child"
-	"veche/internal/dev/loopback"
 	"veche/internal/dev/testbed"
+	"veche/internal/local/loopback"
 )
 
 // job is a command that says which processes of earlier jobs still run, and its steward's process id.

@@ -10,8 +10,8 @@ import (
 
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
+	"veche/internal/elect/etcdclient"
 	rules "veche/internal/rules/election"
-	"veche/internal/steward/etcdclient"
 )
 
 // A fleet has the applications that have competed at the first server, oldest first.

@@ -18,10 +18,10 @@ import (
 	"testing"
 	"time"
 
-	"veche/cluster"
 	"veche/internal/daemon/cli/view"
+	"veche/internal/daemon/server"
+	"veche/internal/local/cluster"
 	"veche/raft"
-	"veche/server"
 )
 
 // Bounds of one look at the cluster. They are for a machine of two busy cores.

@@ -11,9 +11,9 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"veche/cluster"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
+	"veche/internal/local/cluster"
 )
 
 // Goal: stewards that come back do not overload slow servers so much that new terms end. Method: 5,000

@@ -12,10 +12,10 @@ import (
 	"testing"
 	"time"
 
-	"veche/cluster"
 	"veche/internal/dev/child"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
+	"veche/internal/local/cluster"
 )
 
 var electScale = flag.Duration("elect-scale", 0, "give TestElect_Scale 10,000 elections in 100 processes, with this TTL")

@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"veche/internal/consensus/progress"
-	"veche/server"
+	"veche/internal/daemon/server"
 )
 
 // smallLog makes a log that is cut while a scenario plays, so that who joins

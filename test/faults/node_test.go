@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"veche/cluster"
 	"veche/internal/dev/testenv"
+	"veche/internal/local/cluster"
 )
 
 // node is a machine that runs one server, steward or application at a time.

@@ -26,7 +26,7 @@ import (
 	"veche/internal/service/api"
 	"veche/internal/sys/network"
 	"veche/internal/sys/secret"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 const (

@@ -139,7 +139,7 @@ func TestCI_ReleaseCheckNoticesAChange(t *testing.T) {
 // Goal: without a terminal, make demo counts its packages in a few whole lines, and passes messages on.
 func TestDemo_CountsInLinesWithoutATerminal(t *testing.T) {
 	got := place{dir: "../.."}.run(t, "sh", "-c",
-		`{ echo 'go: downloading a module'; seq 650; } | awk -v all=650 -v terminal= -f demo/compiling.awk`)
+		`{ echo 'go: downloading a module'; seq 650; } | awk -v all=650 -v terminal= -f internal/local/demo/compiling.awk`)
 	want := "go: downloading a module"
 	for done := 65; done <= 650; done += 65 {
 		want += fmt.Sprintf("\n%d of 650 packages", done)

@@ -19,8 +19,8 @@ import (
 	"veche/internal/daemon/platform"
 	"veche/internal/dev/kubelet"
 	"veche/internal/dev/testenv"
+	"veche/internal/elect/kube"
 	"veche/internal/rules/founding/roster"
-	"veche/internal/steward/kube"
 )
 
 // A clientTrial runs package kube with the account of a pod. The Lease is named 123, which YAML would take for a number.

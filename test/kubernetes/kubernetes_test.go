@@ -19,7 +19,7 @@ import (
 	"veche/internal/dev/child"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 const (

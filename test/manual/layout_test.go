@@ -83,7 +83,7 @@ func TestPages_OnlyUpgradingNamesReleases(t *testing.T) {
 func TestSources_NameRealPages(t *testing.T) {
 	named, found := regexp.MustCompile(`^[\w/.-]+\.md(#[\w-]+)?`), 0
 	for _, file := range Files(t, "") {
-		if path.Dir(file) == "test/manual" || strings.HasPrefix(file, "web/site/") { // their tests make pages up
+		if path.Dir(file) == "test/manual" || strings.HasPrefix(file, "internal/dev/site/") { // their tests make pages up
 			continue
 		}
 		if !slices.Contains([]string{".go", ".erl", ".escript", ".py", ".yaml", ".mk"}, path.Ext(file)) {

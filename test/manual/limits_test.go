@@ -15,6 +15,7 @@ import (
 
 	"veche/internal/consensus/capacity"
 	"veche/internal/daemon/cli"
+	"veche/internal/daemon/server"
 	"veche/internal/protocols/etcdapi"
 	"veche/internal/protocols/jaas"
 	"veche/internal/protocols/zkapi"
@@ -26,10 +27,9 @@ import (
 	"veche/internal/service/memory"
 	"veche/internal/service/monitor"
 	"veche/internal/service/watch"
+	"veche/internal/state/store"
 	"veche/internal/state/zkwire"
 	"veche/internal/state/znode"
-	"veche/server"
-	"veche/store"
 )
 
 // A namedLimit is the row of a listen.Limit.

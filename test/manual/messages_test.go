@@ -15,8 +15,8 @@ var quoted = regexp.MustCompile(`"([^"]+)"`)
 func TestPages_QuoteRealMessages(t *testing.T) {
 	var messages []string
 	inProgram := func(file string) bool {
-		top, _, _ := strings.Cut(file, "/")
-		return !slices.Contains([]string{"bench", "demo", "examples", "sim", "stories", "test", "web"}, top)
+		tools := []string{"examples/", "test/", "internal/dev/", "internal/local/", "internal/sim/", "internal/service/page/"}
+		return !slices.ContainsFunc(tools, func(dir string) bool { return strings.HasPrefix(file, dir) })
 	}
 	eachString(t, inProgram, func(text string, _ ast.Expr, _ []ast.Node) { messages = append(messages, text) })
 	for _, name := range []string{

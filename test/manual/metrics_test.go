@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // A metric is a family of series.
@@ -37,7 +37,7 @@ func TestReference_Metrics(t *testing.T) {
 		}
 	}
 
-	steward := declaredMetrics(t, func(file string) bool { return strings.HasPrefix(file, "internal/steward/") })
+	steward := declaredMetrics(t, func(file string) bool { return strings.HasPrefix(file, "internal/elect/") })
 	maps.DeleteFunc(service, func(name string, _ metric) bool { return steward[name].help != "" })
 	shared := take(library, func(name string, m metric) bool { return reflect.DeepEqual(service[name], m) })
 	alerted := metricName.FindAllString(Read(t, "deploy/prometheus/alerts.yaml"), -1)

@@ -30,7 +30,7 @@ func TestPage_FindsWhatIsBroken(t *testing.T) {
 	p := Parse("docs/page.md", "# Ошибки, and `more`\n\n"+
 		"[a](../README.md) [b](#ошибки-and-more) [c](https://example.com/x) `[d](code)` ![e](../LICENSE)\n"+
 		"[f](SECURITY.md) [g](#less) [h](../README.md#nowhere) <img src=\"none.png\">\n\n"+
-		"`raft/core.go` `veche/raft` `sim/*.go` `internal/daemon/cli.Error` `./raft/...` `certs/n1` `/metrics` `bin/veche` `lead_test.go`\n"+
+		"`raft/core.go` `veche/raft` `internal/sim/*.go` `internal/daemon/cli.Error` `./raft/...` `certs/n1` `/metrics` `bin/veche` `lead_test.go`\n"+
 		"`raft/none.go` `cmd/core.go` `none/core.go` `"+imported+"` `none.go`\n\n"+
 		"    make -k test SEED=1 none\n")
 	for _, c := range []struct{ got, want []string }{

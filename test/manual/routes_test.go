@@ -15,7 +15,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 const routesIntro = `# Routes

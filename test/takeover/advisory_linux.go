@@ -11,7 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"veche/cluster"
+	"veche/internal/local/cluster"
 )
 
 const (

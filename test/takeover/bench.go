@@ -14,8 +14,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"veche/cluster"
 	"veche/internal/dev/journal"
+	"veche/internal/local/cluster"
 )
 
 const (

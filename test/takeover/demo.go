@@ -11,8 +11,8 @@ import (
 	"syscall"
 	"time"
 
-	"veche/cluster"
 	"veche/internal/dev/journal"
+	"veche/internal/local/cluster"
 )
 
 // demo plays the situations of docs/teach/talk.md with five Erlang nodes.

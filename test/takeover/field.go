@@ -15,9 +15,9 @@ import (
 	"sync"
 	"time"
 
-	"veche/cluster"
 	"veche/internal/dev/beam"
 	"veche/internal/dev/journal"
+	"veche/internal/local/cluster"
 	"veche/internal/rules/election"
 )
 

@@ -12,9 +12,9 @@ import (
 	"syscall"
 	"time"
 
-	"veche/cluster"
 	"veche/internal/dev/beam"
 	"veche/internal/dev/journal"
+	"veche/internal/local/cluster"
 )
 
 // A fleet is Erlang nodes with a store, or holders of an advisory lock, which an orchestrator replaces.

@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"veche/cluster"
+	"veche/internal/local/cluster"
 )
 
 // A place is where Raft's leader is at a fault. Unless it is anywhere, each candidate shares a machine with

@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"time"
 
-	"veche/cluster"
+	"veche/internal/local/cluster"
 )
 
 // pauseStep is the precision of the longest pause.

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"veche/cluster"
+	"veche/internal/local/cluster"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"veche/cluster"
+	"veche/internal/local/cluster"
 )
 
 // The contestants of the benchmark of PostgreSQL.

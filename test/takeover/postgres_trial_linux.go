@@ -11,9 +11,9 @@ import (
 	"syscall"
 	"time"
 
-	"veche/cluster"
 	"veche/internal/dev/journal"
 	"veche/internal/dev/pgserver"
+	"veche/internal/local/cluster"
 )
 
 const (

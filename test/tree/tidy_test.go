@@ -84,7 +84,7 @@ func read(t *testing.T, name string) string {
 
 // pureRooms have no clock, disk, net, lock or goroutine of their own. Nor has any package of internal/rules.
 var pureRooms = []string{
-	"raft", "raft/explain", "store", "sim", "wal",
+	"raft", "raft/explain", "internal/state/store", "internal/sim", "wal",
 	"internal/consensus/capacity", "internal/consensus/format2", "internal/consensus/progress", "internal/consensus/replica", "internal/consensus/survivor",
 	"internal/state/btree", "internal/state/zkwire", "internal/state/znode", "internal/protocols/zkauth", "internal/protocols/zkconn",
 }
@@ -119,7 +119,7 @@ func TestTidy_PureRoomsArePure(t *testing.T) {
 			if f.dir == "wal" && (p == "sync" || p == "veche/internal/sys/longlock") {
 				continue // the keeper prepares a segment while the writer appends
 			}
-			if f.dir == "sim" && p == "veche/internal/state/values" {
+			if f.dir == "internal/sim" && p == "veche/internal/state/values" {
 				continue // it has locks, which the simulator's one goroutine never finds taken
 			}
 			if dir, ours := folderOf(p); slices.Contains(forbidden, p) || ours && !isPure(dir) {
@@ -143,7 +143,7 @@ func TestTidy_PureRoomsArePure(t *testing.T) {
 // Goal: what the browser will link stays small. Method: ask the go command what
 // the simulator pulls in for WebAssembly.
 func TestTidy_SimulatorLinksNothingHeavy(t *testing.T) {
-	cmd := exec.Command("go", "list", "-deps", "./sim")
+	cmd := exec.Command("go", "list", "-deps", "./internal/sim")
 	cmd.Env = append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "CGO_ENABLED=0")
 	var errs bytes.Buffer
 	cmd.Stderr = &errs
@@ -166,7 +166,7 @@ func TestTidy_SimulatorLinksNothingHeavy(t *testing.T) {
 
 // Goal: only the program reads etcd's files. Method: ask the go command for all that a server links.
 func TestTidy_ServerLinksNoBbolt(t *testing.T) {
-	out, err := exec.Command("go", "list", "-deps", ".", "./server", "./internal/daemon").Output()
+	out, err := exec.Command("go", "list", "-deps", ".", "./internal/daemon/server", "./internal/daemon").Output()
 	if err != nil || strings.Contains(string(out), "go.etcd.io/bbolt") {
 		t.Errorf("a server links bbolt, or go list fails: %v", err)
 	}
@@ -175,7 +175,7 @@ func TestTidy_ServerLinksNoBbolt(t *testing.T) {
 // Goal: only the program links Pebble. Method: ask the go command for all that the libraries and the
 // browser's model link.
 func TestTidy_LibrariesLinkNoPebble(t *testing.T) {
-	for packages, env := range map[string][]string{". ./elect ./server ./vechetest": nil, "./web/model/...": {"GOOS=wasip1", "GOARCH=wasm"}} {
+	for packages, env := range map[string][]string{". ./elect ./internal/daemon/server ./vechetest": nil, "./internal/sim/model/...": {"GOOS=wasip1", "GOARCH=wasm"}} {
 		cmd := exec.Command("go", strings.Fields("list -deps "+packages)...)
 		cmd.Env = append(os.Environ(), env...)
 		out, err := cmd.Output()
@@ -203,7 +203,7 @@ func TestTidy_ElectLinksNoOtherModule(t *testing.T) {
 func TestTidy_ServiceLinksNoProtocol(t *testing.T) {
 	out, err := exec.Command("go", "list", "-deps", "./internal/service").Output()
 	deps := strings.Fields(string(out))
-	if err != nil || !slices.Contains(deps, "veche/store") {
+	if err != nil || !slices.Contains(deps, "veche/internal/state/store") {
 		t.Fatalf("go list gave %q, %v", deps, err)
 	}
 	for _, d := range deps {
@@ -281,10 +281,10 @@ func TestTidy_BubblesComeFromTestenv(t *testing.T) {
 // Goal: no verdict depends on how the tests were started. Method: a package that starts processes
 // or reads settings from the environment must call testenv.Isolate. The simulator starts only go.
 func TestTidy_TestsAreIsolated(t *testing.T) {
-	exposing := []string{"os/exec", "veche/cluster", "veche/internal/dev/testbed", "veche/elect", "veche/internal/daemon/cli", "veche/internal/daemon/config", "veche/internal/daemon", "veche/internal/steward"}
+	exposing := []string{"os/exec", "veche/internal/local/cluster", "veche/internal/dev/testbed", "veche/elect", "veche/internal/daemon/cli", "veche/internal/daemon/config", "veche/internal/daemon", "veche/internal/elect/steward"}
 	tested, exposed, isolated := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for _, f := range sources(t) {
-		tested[f.dir] = tested[f.dir] || f.test && !strings.HasPrefix(f.path, "sim/")
+		tested[f.dir] = tested[f.dir] || f.test && !isWithin(f.dir, "internal/sim") && !isWithin(f.dir, "test/mutants")
 		isolated[f.dir] = isolated[f.dir] || f.test && strings.Contains(f.text, "\tIsolate()\n") || strings.Contains(f.text, "\ttestenv.Isolate()\n")
 		for _, im := range f.ast.Imports {
 			exposed[f.dir] = exposed[f.dir] || slices.Contains(exposing, strings.Trim(im.Path.Value, `"`))

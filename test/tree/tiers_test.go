@@ -42,7 +42,8 @@ func TestTiers_OnlySystemTestsUseTheMachine(t *testing.T) {
 // Goal: no suite builds a harness of its own on package cluster, which is for the demo and the benchmarks.
 func TestTiers_SuitesUseTheBed(t *testing.T) {
 	for _, f := range sources(t) {
-		if f.test && strings.Contains(f.text, "cluster.Options{") && !slices.Contains([]string{"bench", "demo", "test/tree"}, f.dir) {
+		allowed := []string{"internal/local/bench", "internal/local/demo", "test/tree"}
+		if f.test && strings.Contains(f.text, "cluster.Options{") && !slices.Contains(allowed, f.dir) {
 			t.Errorf("%s should start its servers with package testbed", f.path)
 		}
 	}

@@ -20,8 +20,8 @@ func readWings(t *testing.T) (all wings) {
 	for _, m := range row.FindAllStringSubmatch(read(t, "ARCHITECTURE.md"), -1) {
 		all = append(all, strings.Fields(strings.NewReplacer("`veche`", ".", "`", "", ",", "", "|", "").Replace(m[1])))
 	}
-	if len(all) != 9 {
-		t.Fatalf("ARCHITECTURE.md has the wings %q, want nine", all)
+	if len(all) != 11 {
+		t.Fatalf("ARCHITECTURE.md has the wings %q, want eleven", all)
 	}
 	return all
 }
@@ -72,9 +72,9 @@ func TestWings_ImportOnlyDownwards(t *testing.T) {
 // apart from the standard library.
 func TestWings_KeepTheirBans(t *testing.T) {
 	for packages, banned := range map[string]string{
-		"./raft ./internal/sys/pgroup ./internal/dev/loopback": ".",
-		". ./vechetest ./internal/service/api":                 "grpc|etcd|protobuf|pgx",
-		"./elect ./server":                                     "pgx",
+		"./raft ./internal/sys/pgroup ./internal/local/loopback": ".",
+		". ./vechetest ./internal/service/api":                   "grpc|etcd|protobuf|pgx",
+		"./elect ./internal/daemon/server":                       "pgx",
 	} {
 		const format = "{{if and .DepOnly (not .Standard)}}{{.ImportPath}}{{end}}"
 		for _, p := range strings.Fields(packages) {
@@ -89,8 +89,8 @@ func TestWings_KeepTheirBans(t *testing.T) {
 // Goal: a wing's mutants are in its folder. Method: look at the first file that each patch changes.
 func TestWings_HaveTheirMutants(t *testing.T) {
 	all, changed := readWings(t), regexp.MustCompile(`(?m)^\+\+\+ b/(\S+)`)
-	sorted, _ := filepath.Glob("sim/mutants/*/*.patch")
-	if stray, _ := filepath.Glob("sim/mutants/*.patch"); len(stray) > 0 || len(sorted) == 0 {
+	sorted, _ := filepath.Glob("test/mutants/*/*.patch")
+	if stray, _ := filepath.Glob("test/mutants/*.patch"); len(stray) > 0 || len(sorted) == 0 {
 		t.Errorf("%d mutants are in the folder of a wing, and these are not: %q", len(sorted), stray)
 	}
 	for _, name := range sorted {

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"veche/cluster"
 	"veche/internal/dev/testenv"
+	"veche/internal/local/cluster"
 	"veche/raft"
 	"veche/test/internal/releases"
 )
@@ -24,10 +24,10 @@ var released, current, next string
 // nextEdits make the later release. A put of a key below new/ is a new kind of command. So is
 // one below careless/, but its level is wrong.
 var nextEdits = map[string][][2]string{
-	"raft/types.go":    {{"LevelNow = ", "LevelNow = 1 + "}},
-	"store/request.go": {{"\tkinds //", "\tkindNew\n\tkindCareless\n\tkinds //"}},
-	"store/level.go":   {{"KindPut: 1,", fmt.Sprintf("KindPut: 1, kindNew: %d, kindCareless: 1,", nextLevel)}},
-	"store/command.go": {
+	"raft/types.go":                   {{"LevelNow = ", "LevelNow = 1 + "}},
+	"internal/state/store/request.go": {{"\tkinds //", "\tkindNew\n\tkindCareless\n\tkinds //"}},
+	"internal/state/store/level.go":   {{"KindPut: 1,", fmt.Sprintf("KindPut: 1, kindNew: %d, kindCareless: 1,", nextLevel)}},
+	"internal/state/store/command.go": {
 		{"case KindPut:\n\t\tc.Put =", "case KindPut, kindNew, kindCareless:\n\t\tc.Put ="},
 		{"commandVersion, byte(KindPut))", `commandVersion, byte(max(KindPut, map[string]Kind{"new/": kindNew, "care": kindCareless}[string(p.Key[:min(4, len(p.Key))])])))`},
 	},

@@ -13,8 +13,8 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 
+	"veche/internal/daemon/server"
 	"veche/internal/dev/testbed"
-	"veche/server"
 )
 
 const (

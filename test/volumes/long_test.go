@@ -20,10 +20,10 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"veche/cluster"
+	"veche/internal/daemon/server"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
-	"veche/server"
+	"veche/internal/local/cluster"
 )
 
 var runFor = flag.Duration("for", 20*time.Minute, "length of TestVolumes_LongRun")

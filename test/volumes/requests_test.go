@@ -17,7 +17,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 
-	"veche/cluster"
+	"veche/internal/local/cluster"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"veche/cluster"
+	"veche/internal/local/cluster"
 )
 
 // watchers is the number of clients that watch all keys. Those with an odd number stall.

@@ -18,10 +18,10 @@ import (
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"veche/cluster"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/internal/dev/volume"
+	"veche/internal/local/cluster"
 )
 
 const (

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"veche/internal/dev/testbed"
-	"veche/internal/dev/zktest"
+	"veche/internal/local/zktest"
 	"veche/internal/state/zkwire"
 )
 

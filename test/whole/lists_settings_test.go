@@ -4,10 +4,10 @@ import (
 	"testing"
 	"time"
 
+	"veche/internal/daemon/server"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/internal/service/api"
-	"veche/server"
 )
 
 // Goal: founders meet over a line on which a question takes longer than the TTL.

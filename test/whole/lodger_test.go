@@ -15,10 +15,10 @@ import (
 	"veche/internal/dev/etcdtest"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
-	"veche/internal/dev/zktest"
+	"veche/internal/local/zktest"
 	"veche/internal/state/zkwire"
 	"veche/internal/sys/network"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // lodgerTTL is long enough for a verdict and a move. lodgerLeases share one stream.

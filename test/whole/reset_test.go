@@ -13,7 +13,7 @@ import (
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/internal/rules/leases"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // Goal: a short lease that is renewed on time at a follower outlasts resets between the members. Method: a reset

@@ -9,7 +9,7 @@ import (
 	"veche/internal/daemon/cli/view"
 	"veche/internal/dev/testbed"
 	"veche/internal/service/api"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // adviceAfter is for how long a team may have no master and no advice, while a majority of its list runs.

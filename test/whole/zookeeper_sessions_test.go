@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"veche/internal/dev/zktest"
+	"veche/internal/local/zktest"
 	"veche/internal/protocols/etcdapi"
 	"veche/internal/service/api"
 	"veche/internal/state/zkwire"

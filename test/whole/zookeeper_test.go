@@ -8,7 +8,7 @@ import (
 	"net"
 	"time"
 
-	"veche/internal/dev/zktest"
+	"veche/internal/local/zktest"
 	"veche/internal/state/zkwire"
 	"veche/internal/sys/network"
 )

@@ -16,10 +16,10 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"veche/cluster"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
-	"veche/internal/dev/zktest"
+	"veche/internal/local/cluster"
+	"veche/internal/local/zktest"
 	"veche/internal/state/zkwire"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
-	"veche/internal/dev/zktest"
+	"veche/internal/local/zktest"
 )
 
 // Goal: two replicas of a ClickHouse table agree, also while members die. Method: both insert rows, before any kill and while each

@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"veche/internal/dev/testbed"
-	"veche/internal/dev/zktest"
+	"veche/internal/local/zktest"
 	"veche/internal/state/zkwire"
 )
 

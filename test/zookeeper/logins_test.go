@@ -23,7 +23,7 @@ import (
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/internal/dev/testpki"
-	"veche/internal/dev/zktest"
+	"veche/internal/local/zktest"
 	"veche/internal/protocols/jaas"
 	"veche/internal/protocols/zkauth"
 )

@@ -13,7 +13,7 @@ import (
 	"veche/internal/dev/child"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
-	"veche/internal/dev/zktest"
+	"veche/internal/local/zktest"
 	"veche/internal/state/zkwire"
 )
 

@@ -16,7 +16,7 @@ import (
 
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
-	"veche/internal/dev/zktest"
+	"veche/internal/local/zktest"
 	"veche/internal/state/zkwire"
 )
 

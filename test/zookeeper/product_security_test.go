@@ -21,10 +21,10 @@ import (
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/internal/dev/testpki"
-	"veche/internal/dev/zktest"
+	"veche/internal/local/zktest"
 	"veche/internal/protocols/zkapi"
 	"veche/internal/state/zkwire"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // certify gives a member and the test keys of veche certs, and returns their directory. The member's port for ZooKeeper's clients stays plain.

@@ -14,7 +14,7 @@ import (
 	"veche/internal/dev/child"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
-	"veche/internal/dev/zktest"
+	"veche/internal/local/zktest"
 )
 
 var (

@@ -1,6 +1,6 @@
 // Package capacity decides how large the store may grow, so that no member runs out of memory or disk.
 // It has no clock, lock or goroutine. Package service measures, waits and proposes, package replica
-// carries the members' reports, and sim/space runs these rules with real Raft.
+// carries the members' reports, and internal/sim/space runs these rules with real Raft.
 //
 // Each member tells all others its raft.Room. From the same reports, all derive the same Limits:
 //

@@ -17,7 +17,7 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/sys/keyfile"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // The files in the directory of veche certs. Those without a comment are copied for all.

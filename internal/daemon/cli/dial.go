@@ -13,7 +13,7 @@ import (
 	"veche/internal/service/api"
 	"veche/internal/sys/endpoint"
 	"veche/internal/sys/network"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	"veche/internal/service/api"
 	"veche/internal/sys/secret"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // Keys are the flags that name a client's keys: a directory of Veche's, files as for etcdctl, or a secret.

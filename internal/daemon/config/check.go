@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"veche/internal/daemon/cli"
+	"veche/internal/daemon/server"
 	"veche/internal/protocols/zkapi"
 	"veche/internal/sys/endpoint"
 	"veche/raft"
-	"veche/server"
 )
 
 // Check refuses what could not work or would not be safe, with a sentence for each problem, and

@@ -13,10 +13,10 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/platform"
+	"veche/internal/daemon/server"
 	"veche/internal/state/values"
 	"veche/internal/sys/secret"
 	"veche/raft"
-	"veche/server"
 )
 
 // Config is everything `veche serve` can be told. Addresses are those of package endpoint.

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"veche/internal/daemon/cli"
-	"veche/server"
+	"veche/internal/daemon/server"
 )
 
 // readWithFile reads settings as veche serve does.

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"veche/internal/dev/testpki"
-	"veche/secure"
-	"veche/secure/securetest"
+	"veche/internal/sys/secure"
+	"veche/internal/sys/secure/securetest"
 )
 
 // Goal: a setting of TLS that could not do what it says is refused with its cause; with etcd's

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"veche/internal/daemon/cli"
+	"veche/internal/daemon/server"
 	"veche/internal/sys/endpoint"
 	"veche/raft"
-	"veche/server"
 )
 
 // ParsePeers reads name=address,… for a cluster that has Veche's own certificates, or not.

@@ -6,7 +6,7 @@ import (
 	"log/slog"
 
 	"veche/internal/daemon/cli"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // OpenOwnKeys returns the keys of --tls or of the secret, or nil if there are none.

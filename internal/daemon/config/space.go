@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"veche/internal/daemon/cli"
-	"veche/server"
-	"veche/store"
+	"veche/internal/daemon/server"
+	"veche/internal/state/store"
 )
 
 // space is what veche serve is told of the size of its store. The zero value has no limits.

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"veche/internal/daemon/cli"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // A Side has etcd's settings of TLS for clients, or those for peers.

@@ -7,8 +7,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"veche/internal/daemon/cli"
+	"veche/internal/daemon/server"
 	"veche/internal/service/auth"
-	"veche/server"
 )
 
 // userSettings are etcd's settings for logins.

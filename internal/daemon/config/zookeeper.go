@@ -13,12 +13,12 @@ import (
 	"github.com/spf13/pflag"
 
 	"veche/internal/daemon/cli"
+	"veche/internal/daemon/server"
 	"veche/internal/protocols/jaas"
 	"veche/internal/protocols/zkapi"
 	"veche/internal/protocols/zkauth"
 	"veche/internal/state/zkwire"
 	"veche/internal/state/znode"
-	"veche/server"
 )
 
 const listenZooKeeper, listenZooKeeperTLS = "listen-zookeeper", "listen-zookeeper-tls"

@@ -8,8 +8,8 @@ import (
 
 	"veche/internal/dev/testenv"
 	"veche/internal/dev/testpki"
-	"veche/secure"
-	"veche/secure/securetest"
+	"veche/internal/sys/secure"
+	"veche/internal/sys/secure/securetest"
 )
 
 // Goal: a port for ZooKeeper's clients is open to other machines only if it has TLS and keeps strangers out, or with the opt-out.

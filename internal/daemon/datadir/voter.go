@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // The small files of a voter with a list. Earlier releases ignore them.

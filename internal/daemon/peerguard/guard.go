@@ -17,10 +17,10 @@ import (
 	"veche/host"
 	"veche/internal/rules/trust"
 	"veche/internal/service/api"
+	"veche/internal/state/store"
 	"veche/internal/sys/endpoint"
+	"veche/internal/sys/secure"
 	"veche/raft"
-	"veche/secure"
-	"veche/store"
 )
 
 // Config configures a Guard.

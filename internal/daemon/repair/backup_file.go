@@ -13,11 +13,11 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/cli/view"
 	"veche/internal/daemon/datadir"
+	"veche/internal/daemon/server"
 	"veche/internal/service"
 	"veche/internal/service/memory"
+	"veche/internal/state/store"
 	"veche/internal/state/values/scratch"
-	"veche/server"
-	"veche/store"
 )
 
 // openBackup opens a backup file, whose bytes are at path, and reads its head. Reading it is reported, which may end it.

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"veche/internal/daemon/datadir"
+	"veche/internal/state/store"
 	"veche/internal/state/values/engine"
-	"veche/store"
 )
 
 const lostAdvice = "Their keys are kept, and only requests that need such a value fail. Some of them may be old versions.\n" +

@@ -23,11 +23,11 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/datadir"
 	"veche/internal/rules/founding/successor"
+	"veche/internal/state/store"
 	"veche/internal/state/values"
 	"veche/internal/state/values/engine"
+	"veche/internal/sys/secure"
 	"veche/raft"
-	"veche/secure"
-	"veche/store"
 	"veche/wal"
 )
 

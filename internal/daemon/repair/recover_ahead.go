@@ -9,7 +9,7 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/rules/founding/successor"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // RevisionBump is the least by which restore and recover raise the revision. By default they raise

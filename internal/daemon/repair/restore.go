@@ -18,9 +18,9 @@ import (
 	"veche/internal/rules/founding/restored"
 	"veche/internal/rules/founding/successor"
 	"veche/internal/service"
+	"veche/internal/state/store"
 	"veche/internal/state/values/scratch"
 	"veche/raft"
-	"veche/store"
 	"veche/wal"
 )
 

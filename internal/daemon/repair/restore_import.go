@@ -11,13 +11,13 @@ import (
 	"veche/internal/consensus/replica"
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/datadir"
+	"veche/internal/daemon/server"
 	"veche/internal/rules/founding/restored"
 	"veche/internal/rules/founding/successor"
 	"veche/internal/service"
+	"veche/internal/state/store"
 	"veche/internal/state/values/scratch"
 	"veche/raft"
-	"veche/server"
-	"veche/store"
 	"veche/wal"
 )
 

@@ -8,10 +8,10 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/config"
+	"veche/internal/daemon/server"
 	"veche/internal/rules/founding/restored"
 	"veche/internal/sys/endpoint"
 	"veche/raft"
-	"veche/server"
 )
 
 // A restorePlan is the cluster that a restore begins, and this server's place in it.

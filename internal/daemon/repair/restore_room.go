@@ -12,10 +12,10 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/config"
 	"veche/internal/daemon/datadir"
+	"veche/internal/daemon/server"
 	"veche/internal/service/memory"
+	"veche/internal/state/store"
 	"veche/internal/state/values/scratch"
-	"veche/server"
-	"veche/store"
 )
 
 // restoreSlack is for the small files of a data directory, and for the last block of each file.

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"veche/internal/service/memory"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // Goal: each limit has its own warning, and the remedy that it names ends that warning.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"veche/internal/daemon/datadir"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // puts is an Import with that many versions of a key.

@@ -19,8 +19,8 @@ import (
 	"veche/internal/rules/founding/restored"
 	"veche/internal/service"
 	"veche/internal/service/memory"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 	"veche/wal"
 )
 

@@ -7,8 +7,8 @@ import (
 	"veche/internal/consensus/replica"
 	"veche/internal/daemon/cli"
 	"veche/internal/service/api"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // TreeText describes ZooKeeper's tree.

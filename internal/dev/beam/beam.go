@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"veche/internal/dev/loopback"
+	"veche/internal/local/loopback"
 )
 
 // Installed returns an error that names the package to install if Erlang is not on the path.

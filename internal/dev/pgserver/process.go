@@ -20,8 +20,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"veche/internal/dev/child"
-	"veche/internal/dev/loopback"
 	"veche/internal/dev/testenv"
+	"veche/internal/local/loopback"
 )
 
 // unprivileged is the user and group of the servers under root, as which neither PostgreSQL nor PgBouncer runs.

@@ -105,7 +105,7 @@ func (r release) tag() error {
 	s.run("go", "list", "-deps", "-test", "./...") // fails if an import does not resolve
 	if r.project == "" {
 		fmt.Println("Building the model; the first time, this takes a minute.")
-		s.run("go", "run", "-trimpath", "./web/model/build")
+		s.run("go", "run", "-trimpath", "./internal/sim/model/build")
 	} else if err := r.addPrograms(&s); err != nil {
 		return err
 	}
@@ -113,7 +113,7 @@ func (r release) tag() error {
 		return err
 	}
 	git("add", "--all")
-	git("add", "--force", "web/page/built/*.gz", "web/page/built/*.json")
+	git("add", "--force", "internal/service/page/built/*.gz", "internal/service/page/built/*.json")
 	message := "release: " + module + " " + version
 	git("tag", "--annotate", "-m", message, version, git("commit-tree", "-p", head, "-m", message, git("write-tree")))
 	if s.err == nil && r.project == "" {

@@ -12,11 +12,11 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/cli/view"
 	"veche/internal/dev/testenv"
-	"veche/internal/dev/zktest"
+	"veche/internal/local/zktest"
 	"veche/internal/service/api"
 	"veche/internal/state/zkwire"
 	"veche/internal/sys/network"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // client is the test's connection to a member.

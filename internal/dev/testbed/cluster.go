@@ -15,8 +15,8 @@ import (
 	"veche/internal/dev/child"
 	"veche/internal/service/api"
 	"veche/internal/sys/network"
-	"veche/secure"
-	"veche/secure/securetest"
+	"veche/internal/sys/secure"
+	"veche/internal/sys/secure/securetest"
 )
 
 // Options are the settings of all members. The zero value works.

@@ -57,7 +57,7 @@
 // Virtual time stands still while a goroutine waits for a sync.Mutex. If the holder waits for time, the test
 // hangs, and go test -timeout shows both. Such a mutex must be one of package longlock.
 // Time also stands still during a wait for a channel from outside the test. The watches of etcd's client have one,
-// which server/main_test.go removes.
+// which internal/daemon/server/main_test.go removes.
 //
 // Start reading with cluster.go and member.go. virtual.go and guest.go are the one tier, and processes.go and
 // program.go are the other.

@@ -6,8 +6,8 @@ import (
 
 	"veche/internal/dev/testenv"
 	"veche/internal/sys/secret"
-	"veche/secure"
-	"veche/secure/securetest"
+	"veche/internal/sys/secure"
+	"veche/internal/sys/secure/securetest"
 )
 
 // makeKeys makes the authority or the secret, and the test's keys, if the options ask for them.

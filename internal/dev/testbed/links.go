@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
-	"veche/internal/dev/loopback"
 	"veche/internal/dev/memnet"
+	"veche/internal/local/loopback"
 )
 
 // Cut drops all packets between the member and some others. The test still reaches each.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"veche/internal/dev/testenv"
-	"veche/internal/dev/zktest"
+	"veche/internal/local/zktest"
 	"veche/internal/state/zkwire"
 )
 

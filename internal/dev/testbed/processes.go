@@ -15,11 +15,11 @@ import (
 	"sync"
 	"testing"
 
-	"veche/internal/dev/cgroup"
+	"veche/internal/daemon/server"
 	"veche/internal/dev/child"
-	"veche/internal/dev/loopback"
 	"veche/internal/dev/testenv"
-	"veche/server"
+	"veche/internal/local/cgroup"
+	"veche/internal/local/loopback"
 	"veche/transport"
 )
 

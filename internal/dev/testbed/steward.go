@@ -13,7 +13,7 @@ import (
 
 	"veche/internal/dev/child"
 	"veche/internal/dev/testenv"
-	"veche/internal/steward/electcmd"
+	"veche/internal/elect/electcmd"
 	"veche/internal/sys/network"
 )
 

@@ -4,7 +4,7 @@ import (
 	"net"
 	"testing"
 
-	"veche/internal/dev/loopback"
+	"veche/internal/local/loopback"
 )
 
 // Listen listens on a port of loopback. No other test takes the port before this one ends, even if it is closed.

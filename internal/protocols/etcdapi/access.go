@@ -11,7 +11,7 @@ import (
 
 	"veche/internal/service"
 	"veche/internal/service/auth"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // callerOf returns who has sent the request that ctx belongs to.

@@ -18,7 +18,7 @@ import (
 	"veche/internal/service/auth"
 	"veche/internal/service/listen"
 	"veche/internal/service/watch"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // reservedMethods begin the names of the methods that may use the reserves of connections and

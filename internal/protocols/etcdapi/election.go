@@ -8,7 +8,7 @@ import (
 	"go.etcd.io/etcd/server/v3/etcdserver/api/v3election/v3electionpb"
 
 	"veche/internal/service"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // electionService is etcd's Election service. The oldest key of an election leads, and its

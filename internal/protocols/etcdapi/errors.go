@@ -14,7 +14,7 @@ import (
 	"veche/internal/service/auth"
 	"veche/internal/service/listen"
 	"veche/internal/service/watch"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // clientErrors maps the errors of service, host and store to those of etcd's API, which clients

@@ -11,7 +11,7 @@ import (
 
 	"veche/host"
 	"veche/internal/service"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // A keepAlive is a stream of renewals. It answers in the order of the requests, except that a renewal is set aside

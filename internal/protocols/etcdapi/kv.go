@@ -7,8 +7,8 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"veche/internal/service"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // kvService is etcd's KV service. It checks requests, reserves memory for

@@ -7,7 +7,7 @@ import (
 	"go.etcd.io/etcd/api/v3/mvccpb"
 
 	"veche/internal/service"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // The requests of store and of etcd differ only in names; their enumerations have the

@@ -5,7 +5,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // fieldKVs is the field of a RangeResponse with its keys.

@@ -6,7 +6,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // Goal: a client decodes keys that were encoded in advance like any others, and large ones are not

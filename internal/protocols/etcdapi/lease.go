@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // leaseService is etcd's Lease service.

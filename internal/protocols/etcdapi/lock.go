@@ -12,7 +12,7 @@ import (
 	"veche/internal/service"
 	"veche/internal/service/auth"
 	"veche/internal/service/listen"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // lockService is etcd's Lock service.

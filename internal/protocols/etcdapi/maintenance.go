@@ -17,8 +17,8 @@ import (
 	"veche/internal/protocols/etcdfile"
 	"veche/internal/service"
 	"veche/internal/service/api"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // maintenanceService is etcd's Maintenance service without Downgrade.

@@ -16,8 +16,8 @@ import (
 
 	"veche/internal/service"
 	"veche/internal/service/api"
+	"veche/internal/sys/secure"
 	"veche/raft"
-	"veche/secure"
 )
 
 // Change changes the configuration, through any member, and returns the new one. The

@@ -13,9 +13,9 @@ import (
 
 	"veche/internal/service"
 	"veche/internal/service/api"
+	"veche/internal/state/store"
 	"veche/internal/sys/endpoint"
 	"veche/raft"
-	"veche/store"
 )
 
 type clusterService struct {

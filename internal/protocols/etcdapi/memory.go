@@ -12,8 +12,8 @@ import (
 	"veche/internal/service"
 	"veche/internal/service/auth"
 	"veche/internal/service/listen"
-	"veche/secure"
-	"veche/store"
+	"veche/internal/state/store"
+	"veche/internal/sys/secure"
 )
 
 // A usage is the memory that one request uses.

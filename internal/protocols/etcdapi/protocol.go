@@ -11,8 +11,8 @@ import (
 	"veche/internal/service"
 	"veche/internal/service/api"
 	"veche/internal/sys/network"
+	"veche/internal/sys/secure"
 	"veche/raft"
-	"veche/secure"
 )
 
 // Protocol is etcd's protocol as service.Protocol.

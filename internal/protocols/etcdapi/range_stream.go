@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // The requests that etcd's RangeStream does not serve. Its clients use Range instead.

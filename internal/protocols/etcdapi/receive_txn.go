@@ -7,7 +7,7 @@ import (
 
 	"veche/internal/service"
 	"veche/internal/service/listen"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // The fields of a TxnRequest and of a RequestOp that may hold further operations.

@@ -10,7 +10,7 @@ import (
 
 	"veche/internal/rules/chronicle"
 	"veche/internal/service"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // attachNotes puts what a steward's metadata says into its transaction. Malformed metadata is ignored, since the

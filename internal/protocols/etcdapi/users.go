@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"veche/internal/service/auth"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // authService is etcd's Auth service.

@@ -14,7 +14,7 @@ import (
 	"veche/internal/service"
 	"veche/internal/service/listen"
 	"veche/internal/service/watch"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // watchService is etcd's Watch service.

@@ -6,7 +6,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"veche/internal/service"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // The fields of a WatchResponse and its parts that are encoded here. Thousands of

@@ -10,7 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"veche/internal/service"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // Goal: events are encoded as protobuf does. Method: random responses, byte for byte.

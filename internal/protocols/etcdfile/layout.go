@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 	"fmt"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // The buckets of etcd's database.

@@ -13,7 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"veche/internal/service/api"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // A Snapshot is a store in the format of etcd 3.4 to 3.7. It names no storage version, so that

@@ -11,7 +11,7 @@ import (
 	"go.etcd.io/etcd/api/v3/authpb"
 
 	"veche/internal/protocols/etcdfile"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // readAuth returns the users and roles, in order of names.

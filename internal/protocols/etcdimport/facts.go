@@ -15,7 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"veche/internal/protocols/etcdfile"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // Facts are what a file says besides its data.

@@ -15,7 +15,7 @@ import (
 
 	"veche/internal/dev/testenv"
 	"veche/internal/protocols/etcdfile"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 func write(t *testing.T, path string, data []byte) string {

@@ -12,8 +12,8 @@ import (
 
 	"veche/internal/protocols/etcdfile"
 	"veche/internal/service/memory"
+	"veche/internal/state/store"
 	"veche/internal/state/values/scratch"
-	"veche/store"
 )
 
 // keysNamed is how many of the keys that a store refuses are named.

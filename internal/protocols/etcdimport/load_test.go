@@ -15,8 +15,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"veche/internal/protocols/etcdfile"
+	"veche/internal/state/store"
 	"veche/internal/state/values/scratch"
-	"veche/store"
 )
 
 // A record is an entry of a database that a test writes.

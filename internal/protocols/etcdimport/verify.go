@@ -9,7 +9,7 @@ import (
 	bolt "go.etcd.io/bbolt"
 	"go.etcd.io/etcd/server/v3/lease/leasepb"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // Verify returns an error unless a store answers as etcd would with the file: the same keys at

@@ -8,9 +8,9 @@ import (
 	"veche/host"
 	"veche/internal/protocols/zkconn"
 	"veche/internal/service/listen"
+	"veche/internal/state/store"
 	"veche/internal/state/zkwire"
 	"veche/internal/state/znode"
-	"veche/store"
 )
 
 // A batch is a zkconn.Batch with the memory for the replies to its reads.

@@ -10,9 +10,9 @@ import (
 	"veche/internal/protocols/zkconn"
 	"veche/internal/service"
 	"veche/internal/service/listen"
+	"veche/internal/state/store"
 	"veche/internal/state/zkwire"
 	"veche/internal/state/znode"
-	"veche/store"
 )
 
 // A conn is a client's connection.

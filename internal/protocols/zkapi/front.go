@@ -15,8 +15,8 @@ import (
 	"veche/internal/protocols/zkconn"
 	"veche/internal/service"
 	"veche/internal/service/listen"
+	"veche/internal/state/store"
 	"veche/internal/state/zkwire"
-	"veche/store"
 )
 
 // Settings are those of the port.

@@ -11,9 +11,9 @@ import (
 	"veche/host"
 	"veche/internal/protocols/zkconn"
 	"veche/internal/service/listen"
+	"veche/internal/state/store"
 	"veche/internal/state/zkwire"
 	"veche/internal/state/znode"
-	"veche/store"
 )
 
 // greet answers the first frame, and reports whether the connection now holds a session.

@@ -7,8 +7,8 @@ import (
 	"veche/internal/protocols/zkauth"
 	"veche/internal/state/zkwire"
 	"veche/internal/state/znode"
+	"veche/internal/sys/secure"
 	"veche/raft"
-	"veche/secure"
 )
 
 // Digest returns the identity NAME:HASH of the credentials NAME:PASSWORD.

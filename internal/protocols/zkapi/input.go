@@ -10,7 +10,7 @@ import (
 	"veche/internal/service"
 	"veche/internal/service/listen"
 	"veche/internal/state/zkwire"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // input reads the frames of a connection. Its buffer is small, unless a frame is large or many arrive at once.

@@ -5,8 +5,8 @@ import (
 
 	"veche/internal/protocols/zkconn"
 	"veche/internal/service/listen"
+	"veche/internal/state/store"
 	"veche/internal/state/zkwire"
-	"veche/store"
 )
 
 // awaitLogin serves a new client that must log in, until it has. It returns the reply to that login, which the caller sends once the

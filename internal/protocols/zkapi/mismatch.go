@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"veche/internal/protocols/zkauth"
+	"veche/internal/state/store"
 	"veche/internal/state/znode"
-	"veche/store"
 )
 
 // SharedSettings returns the settings that a client relies on when it moves to another member, by flag. None is a secret.

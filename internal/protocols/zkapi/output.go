@@ -12,7 +12,7 @@ import (
 	"veche/internal/state/zkwire"
 	"veche/internal/state/znode"
 	"veche/internal/sys/longlock"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // output is the replies and events of a connection, and the gate through which they leave.

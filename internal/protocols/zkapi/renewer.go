@@ -11,8 +11,8 @@ import (
 	"veche/internal/protocols/zkconn"
 	"veche/internal/rules/leases"
 	"veche/internal/service"
+	"veche/internal/state/store"
 	"veche/internal/state/znode"
-	"veche/store"
 )
 
 // A renewer renews the sessions of all connections, many at a time. Those that are kept are renewed by a read,

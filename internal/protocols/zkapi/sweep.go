@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"veche/internal/state/store"
 	"veche/internal/state/znode"
-	"veche/store"
 )
 
 // Every member with the port sweeps the tree, since the leader may have none.

@@ -10,8 +10,8 @@ import (
 	"strconv"
 	"strings"
 
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // protocolVersion is the release of ZooKeeper whose behaviour is followed. Clients choose their features by it.

@@ -11,7 +11,7 @@ import (
 	"unicode/utf8"
 
 	"veche/internal/service/listen"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // A list is sent while it is made, and no lock is held while it waits for its reader. So it needs little memory

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"veche/internal/dev/zktest"
+	"veche/internal/local/zktest"
 )
 
 // The first example of RFC 2831 §4.

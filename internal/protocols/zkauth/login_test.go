@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"veche/internal/dev/zktest"
+	"veche/internal/local/zktest"
 	"veche/internal/state/zkwire"
 	"veche/internal/state/znode"
 )

@@ -4,9 +4,9 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"veche/internal/state/store"
 	"veche/internal/state/zkwire"
 	"veche/internal/state/znode"
-	"veche/store"
 )
 
 // A Batch is requests of a client whose writes are one command. It ends with a write. Create one with Hub.Expect.

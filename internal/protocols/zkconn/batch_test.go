@@ -6,9 +6,9 @@ import (
 	"slices"
 	"testing"
 
+	"veche/internal/state/store"
 	"veche/internal/state/zkwire"
 	"veche/internal/state/znode"
-	"veche/store"
 )
 
 // A stream is a member that keeps the output of its client, and has a second session.

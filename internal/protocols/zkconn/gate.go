@@ -1,8 +1,8 @@
 package zkconn
 
 import (
+	"veche/internal/state/store"
 	"veche/internal/state/znode"
-	"veche/store"
 )
 
 // Time is a reading of a clock that is never slow and includes suspension, or a duration, in nanoseconds.

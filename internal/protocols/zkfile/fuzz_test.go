@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"veche/internal/dev/testenv"
+	"veche/internal/state/store"
 	"veche/internal/state/znode"
-	"veche/store"
 )
 
 func recorded(pattern string) []string {

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"veche/internal/rules/election"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // A Ledger has the terms that a member has seen begin or end, and that its store does not have yet.

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"veche/internal/rules/election"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // A member applies the commands that stewards and a leader would send.

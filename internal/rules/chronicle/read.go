@@ -5,7 +5,7 @@ import (
 	"math"
 
 	"veche/internal/rules/election"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // Unseen is the detail of a term whose key is gone, although its record has no end.

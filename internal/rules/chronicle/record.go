@@ -4,7 +4,7 @@ import (
 	"strconv"
 	"strings"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // Prefix begins the key of each record, which goes on with the election, a slash and the token.

@@ -3,7 +3,7 @@ package leases
 import (
 	"slices"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // inheritance returns the next leases of earlier terms to close, in increasing order. It times those that it spares

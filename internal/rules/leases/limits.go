@@ -1,6 +1,6 @@
 package leases
 
-import "veche/store"
+import "veche/internal/state/store"
 
 const (
 	// Forever is the wait of a Warden that has nothing to time.

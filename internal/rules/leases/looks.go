@@ -1,6 +1,6 @@
 package leases
 
-import "veche/store"
+import "veche/internal/state/store"
 
 // A record is what a leader knows of a kept lease. Its times are on the stopwatch.
 type record struct {

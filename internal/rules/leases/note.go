@@ -3,7 +3,7 @@ package leases
 import (
 	"encoding/binary"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // A note is a list of items, so that the notes of several reads can be joined. So is an answer:

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // Goal: a read renews only a kept lease. One that the leader has closed must be renewed through the log.

@@ -1,6 +1,6 @@
 package leases
 
-import "veche/store"
+import "veche/internal/state/store"
 
 // A stopwatch measures silence. Like a store.Ticker, it leaves out the time in which the leader was
 // suspended or waited for a commit, since clients may have tried in vain to renew their leases.

@@ -4,8 +4,8 @@ import (
 	"container/heap"
 	"slices"
 
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // A Warden decides which commands end the leases of a store while its member leads. Its zero value

@@ -3,8 +3,8 @@ package leases
 import (
 	"testing"
 
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 const ttl store.Time = 4000

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // A Certificate is what the rule knows of one that the peer port has verified.

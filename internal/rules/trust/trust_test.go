@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // users returns an Auth with the user root and the limited user app, after further changes.

@@ -10,8 +10,8 @@ import (
 	"strings"
 
 	"veche/internal/sys/network"
+	"veche/internal/sys/secure"
 	"veche/raft"
-	"veche/secure"
 )
 
 // peerPrefix begins an address of a peer port.

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"veche/internal/service/api"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // Audit logs who has changed what. more are further fields of the line.

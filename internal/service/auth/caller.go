@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"veche/internal/service/api"
-	"veche/secure"
-	"veche/store"
+	"veche/internal/state/store"
+	"veche/internal/sys/secure"
 )
 
 // A Caller is the client, member or program that sends requests.

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"veche/internal/service/api"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // A Gate decides who may do what, and logs who has done what.

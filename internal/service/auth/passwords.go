@@ -13,7 +13,7 @@ import (
 
 	"golang.org/x/crypto/bcrypt"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // passwords hashes and verifies passwords, on at most half of the processors.

@@ -2,8 +2,8 @@ package auth
 
 import (
 	"veche/internal/service/api"
-	"veche/secure"
-	"veche/store"
+	"veche/internal/state/store"
+	"veche/internal/sys/secure"
 )
 
 // A right is what a request needs.

@@ -13,7 +13,7 @@ import (
 
 	"github.com/golang-jwt/jwt/v5"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // tokens issues and verifies the tokens of users.

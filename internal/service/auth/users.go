@@ -14,8 +14,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"veche/internal/service/api"
-	"veche/secure"
-	"veche/store"
+	"veche/internal/state/store"
+	"veche/internal/sys/secure"
 )
 
 // Errors of logins.

@@ -25,8 +25,8 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"veche/internal/dev/testenv"
-	"veche/secure"
-	"veche/store"
+	"veche/internal/state/store"
+	"veche/internal/sys/secure"
 )
 
 // A fakeCluster is a store, and the view of it on a member that may be behind.

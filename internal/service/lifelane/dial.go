@@ -13,7 +13,7 @@ import (
 
 	"veche/internal/service/api"
 	"veche/internal/sys/network"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // Servers are those to which a steward may open lanes.

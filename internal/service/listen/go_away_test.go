@@ -25,7 +25,7 @@ import (
 	"veche/internal/dev/testenv"
 	"veche/internal/dev/testpki"
 	"veche/internal/service/auth"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // recorder is a socket that keeps what is written.

@@ -13,7 +13,7 @@ import (
 
 	"veche/internal/service/api"
 	"veche/internal/service/auth"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // A Guard makes the HTTP servers of a member.

@@ -12,7 +12,7 @@ import (
 	"veche/internal/dev/testenv"
 	"veche/internal/dev/testpki"
 	"veche/internal/service/auth"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // Goal: the requests of a stranger that offers both protocols hold bounded memory, and give way to

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"veche/internal/service/auth"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // protocol is what a connection speaks, according to its first bytes.

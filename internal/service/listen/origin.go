@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 type connKey struct{}

@@ -11,7 +11,7 @@ import (
 	"veche/internal/service/api"
 	"veche/internal/service/auth"
 	"veche/internal/sys/endpoint"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // NewPeerHTTP returns an HTTP server for the requests that arrive at the peer port, through an

@@ -8,7 +8,7 @@ import (
 
 	"veche/internal/consensus/capacity"
 	"veche/internal/dev/testenv"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // A shape is a kind of data.

@@ -12,7 +12,7 @@ import (
 	"veche/internal/service/api"
 	"veche/internal/service/listen"
 	"veche/internal/sys/network"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // DashboardConfig configures a Dashboard. Members is required.

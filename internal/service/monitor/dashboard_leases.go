@@ -7,7 +7,7 @@ import (
 
 	"veche/internal/rules/election"
 	"veche/internal/service/api"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // readLeases waits for the state machine, and may wait for the disk.

@@ -12,8 +12,8 @@ import (
 
 	"veche/host"
 	"veche/internal/service/api"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // serveLook serves GET /veche/v1/look?after=ID.

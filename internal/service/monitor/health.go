@@ -14,7 +14,7 @@ import (
 	"veche/internal/consensus/progress"
 	"veche/internal/service"
 	"veche/internal/service/api"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // dead returns why this member needs a restart, or "". It does not try the store, which may be locked by a long

@@ -11,12 +11,12 @@ import (
 	"veche/internal/service/api"
 	"veche/internal/service/auth"
 	"veche/internal/service/listen"
+	"veche/internal/state/store"
 	"veche/internal/state/values"
 	"veche/internal/sys/network"
 	"veche/internal/sys/recent"
+	"veche/internal/sys/secure"
 	"veche/raft"
-	"veche/secure"
-	"veche/store"
 )
 
 // A Service is what a Monitor reads of package service.

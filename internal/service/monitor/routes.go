@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"veche/internal/service/api"
-	"veche/web/page"
+	"veche/internal/service/page"
 )
 
 // ClientRoutes returns what the client port has: health, metrics, and the data of dashboards.

@@ -13,9 +13,9 @@ import (
 	"google.golang.org/grpc/codes"
 
 	"veche/internal/service/api"
+	"veche/internal/state/store"
 	"veche/internal/state/zkwire"
 	"veche/internal/state/znode"
-	"veche/store"
 )
 
 // The dashboard shows ZooKeeper's tree and sessions a page at a time. It shows no node that a client without an identity could not read.

@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"veche/internal/service/api"
+	"veche/internal/state/store"
 	"veche/internal/state/zkwire"
 	"veche/internal/state/znode"
-	"veche/store"
 )
 
 func creation(path, data string, flags int32, acl ...zkwire.ACL) zkwire.Request {

@@ -6,7 +6,7 @@ import (
 	"math"
 
 	"veche/host"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // A watcher that is behind reads the store in pieces. It first measures a piece, then waits for that much

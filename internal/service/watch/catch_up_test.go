@@ -10,7 +10,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // A tight client has little memory, and notes its responses.

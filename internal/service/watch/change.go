@@ -1,6 +1,6 @@
 package watch
 
-import "veche/store"
+import "veche/internal/state/store"
 
 // A change is what an event is made of. Its values may be on disk.
 type change struct {

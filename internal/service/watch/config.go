@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"veche/internal/state/store"
 	"veche/internal/state/values"
-	"veche/store"
 )
 
 // Config configures a Hub. Only Disk may be nil.

@@ -10,7 +10,7 @@ import (
 	"go.uber.org/goleak"
 
 	"veche/internal/service/listen"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }

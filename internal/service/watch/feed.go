@@ -4,8 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"veche/internal/state/store"
 	"veche/internal/state/values"
-	"veche/store"
 )
 
 // A Feed tells watches that the store may have changed. It also keeps the store as

@@ -3,8 +3,8 @@ package watch
 import (
 	"sync/atomic"
 
+	"veche/internal/state/store"
 	"veche/internal/sys/longlock"
-	"veche/store"
 )
 
 // A Hub passes the changes of the store to the watchers of all streams. It never

@@ -3,7 +3,7 @@ package watch
 import (
 	"context"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // A Local is a watch of this server itself.

@@ -3,8 +3,8 @@ package watch
 import (
 	"math"
 
+	"veche/internal/state/store"
 	"veche/internal/state/values"
-	"veche/store"
 )
 
 // passing is the revision that the hub is passing on.

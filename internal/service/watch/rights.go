@@ -1,6 +1,6 @@
 package watch
 
-import "veche/store"
+import "veche/internal/state/store"
 
 // recheck queues a response without events for each watcher that the rights in a no longer
 // allow, so that mayReceive ends it even if no key changes.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // A stream is a stream of a client with its watchers. One goroutine receives its

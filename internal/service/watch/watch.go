@@ -4,7 +4,7 @@ import (
 	"context"
 	"io"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // NoID is the id in notices that belong to no watcher.

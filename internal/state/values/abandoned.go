@@ -4,7 +4,7 @@ import (
 	"context"
 	"sync"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // A transfer whose file is outdated leaves values that are newer than the member's store. Collect keeps

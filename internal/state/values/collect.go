@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"veche/internal/consensus/replica"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // Only a compaction makes a value unnecessary. So all stores of a history that are compacted as far as a

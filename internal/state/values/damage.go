@@ -10,8 +10,8 @@ import (
 	"sync/atomic"
 
 	"veche/internal/consensus/replica"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // wantsMax limits the values that readers and the scrub put up for repair. A later scrub finds the others.

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // headBytes is more than the head of a snapshot has.

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // member is a Disk that keeps all large values in its engine, and its store.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // An Engine is a map on disk. Its methods may be called in parallel. A crash may undo any change since

@@ -4,7 +4,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"veche/internal/consensus/replica"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // A member that was down may have the last copy of a value, but not on disk under the id that the others

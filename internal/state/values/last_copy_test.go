@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"veche/internal/consensus/replica"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // withLastCopy runs a test for each way in which a member that is behind can have the only copy of a

@@ -6,7 +6,7 @@ import (
 	"sort"
 	"sync"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // Memory is an Engine for tests and simulations. The zero value is empty.

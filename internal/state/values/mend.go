@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"veche/internal/consensus/replica"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // A member that cannot read a value asks all others for it, again and again. Each answers with the value,

@@ -1,8 +1,8 @@
 package values
 
 import (
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // A value that was put since the last snapshot is also in the log. The next snapshot would discard that copy, so

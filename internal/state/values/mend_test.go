@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"veche/internal/consensus/replica"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // Goal: only a copy that matches the id repairs a value. Method: answer with a wrong copy, then with the right one.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // The store notes how its comparisons by order have ended, for a replay that lacks the values. A note is written

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // Goal: a note is recalled unless it is damaged, or older than the oldest snapshot. Method: one note of each kind.

@@ -1,6 +1,6 @@
 package values
 
-import "veche/store"
+import "veche/internal/state/store"
 
 // A Batcher is an Engine that reads several values for less than a Get of each.
 type Batcher interface {

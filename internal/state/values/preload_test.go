@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"testing"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // fixedBatch is an Engine that answers each batch alike.

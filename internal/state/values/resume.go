@@ -1,6 +1,6 @@
 package values
 
-import "veche/store"
+import "veche/internal/state/store"
 
 // resumed are the Values of a store that is read from a snapshot with all values. They leave out what the
 // engine has, so that an interrupted migration continues, and no restart needs space for another copy.

@@ -4,8 +4,8 @@ import (
 	"bytes"
 	"testing"
 
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // counting is an Engine that counts its puts.

@@ -1,8 +1,8 @@
 package values
 
 import (
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // A scrub reads every value of the store, so that damage is found while other copies exist. It rests after each

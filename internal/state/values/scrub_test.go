@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"veche/internal/consensus/replica"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // alone runs the Mender of a cluster's only member until a time, and applies what it proposes.

@@ -4,7 +4,7 @@ import (
 	"io"
 	"slices"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // No request reads the disk's copy of a value that is in memory, so memory may have the last intact one. Each

@@ -5,8 +5,8 @@ import (
 	"io"
 	"testing"
 
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // newShedder returns a member that has the value of "a" in memory, and is too small to shed it.

@@ -2,7 +2,7 @@ package values
 
 import (
 	"veche/internal/consensus/capacity"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // shortMillis is how long the disk counts as short of room after a call of Hurry.

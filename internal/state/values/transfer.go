@@ -9,7 +9,7 @@ import (
 	"sort"
 
 	"veche/internal/consensus/replica"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // A member that has fetched a checkpoint fetches the values that it lacks, before it installs that. So

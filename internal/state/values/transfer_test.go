@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"veche/internal/consensus/replica"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 func (m *member) lacking(file []byte) replica.Borrower {

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"io"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // A Verified is the result of Verify.

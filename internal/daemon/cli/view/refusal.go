@@ -10,7 +10,7 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/service/api"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // A refusal is the answer of a member that does not accept the user or the certificate of a request.

@@ -17,7 +17,7 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/service/api"
-	"veche/secure"
+	"veche/internal/sys/secure"
 )
 
 // maxStatusBytes bounds the answer of a member that is asked how it stands.

@@ -3,7 +3,7 @@ package restored
 import (
 	"cmp"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // A File is what members compare of the files that they were restored from.

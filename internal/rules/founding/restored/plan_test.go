@@ -4,8 +4,8 @@ import (
 	"testing"
 
 	"veche/internal/rules/founding/successor"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // restoredAt returns the offers of voters that were restored at the epoch, from files with some revisions.

@@ -11,8 +11,8 @@ import (
 
 	"veche/internal/dev/testenv"
 	"veche/internal/rules/founding/successor"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 const (

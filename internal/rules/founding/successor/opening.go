@@ -3,8 +3,8 @@ package successor
 import (
 	"slices"
 
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // Voters of veche elect open a cluster that they have founded by raising its revision to the date,

@@ -3,8 +3,8 @@ package successor
 import (
 	"testing"
 
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // open has a member claim a store, and applies at most n of the commands that follow.

@@ -6,8 +6,8 @@ import (
 
 	"veche/internal/consensus/replica"
 	"veche/internal/consensus/survivor"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // Date is a time in microseconds since 1970. No cluster commits a million times a second, so

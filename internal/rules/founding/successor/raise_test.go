@@ -4,8 +4,8 @@ import (
 	"math"
 	"testing"
 
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 const (

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // A rollback can revive a cluster whose successor has given out larger tokens. A voter that knows of such a token

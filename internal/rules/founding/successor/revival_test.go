@@ -3,7 +3,7 @@ package successor
 import (
 	"testing"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // Goal: of two voters that claim a raise at once, one raises the revision, and passes the known token at any date.

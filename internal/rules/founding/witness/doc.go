@@ -16,7 +16,7 @@
 //	15.5 s  b has waited for the TTL, and serves
 //
 // A candidate of the last release with --peers kubernetes: is not Timed. It needs no cover, so nothing but evidence
-// ends its cluster. Such pods must be able to roll to --witness, so sim/deploys runs them beside the others.
+// ends its cluster. Such pods must be able to roll to --witness, so internal/sim/deploys runs them beside the others.
 //
 // A pod is the place of one candidate, which outlasts its restarts.
 //

@@ -7,7 +7,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable/blob"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // For each Get, Pebble makes an iterator, allocates the block of the value, and caches that in place of

@@ -13,8 +13,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"veche/internal/state/store"
 	"veche/internal/state/values"
-	"veche/store"
 )
 
 // batchValues fit into one blob file.

@@ -8,7 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 func batchConfig() Config {

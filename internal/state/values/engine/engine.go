@@ -14,8 +14,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/atomicfs"
 
+	"veche/internal/state/store"
 	"veche/internal/state/values"
-	"veche/store"
 )
 
 // Config configures an Engine.

@@ -21,8 +21,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"veche/internal/dev/testenv"
+	"veche/internal/state/store"
 	"veche/internal/state/values"
-	"veche/store"
 )
 
 const (

@@ -13,8 +13,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"veche/internal/state/store"
 	"veche/internal/state/values"
-	"veche/store"
 )
 
 // A Folder is an Engine that outlasts damage. It implements values.Engine, values.Batcher, values.Medium, values.Reporter,

@@ -16,8 +16,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"veche/internal/dev/testenv"
+	"veche/internal/state/store"
 	"veche/internal/state/values"
-	"veche/store"
 )
 
 const folderValues = 80

@@ -11,7 +11,7 @@ import (
 
 	"veche/host"
 	"veche/internal/dev/testenv"
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 var powerCuts = flag.Int("power-cuts", 60, "the number of power cuts; a third of it with -short")

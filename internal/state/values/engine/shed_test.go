@@ -6,9 +6,9 @@ import (
 	"slices"
 	"testing"
 
+	"veche/internal/state/store"
 	"veche/internal/state/values"
 	"veche/raft"
-	"veche/store"
 )
 
 // A shedder has the value of "a" in memory, in a blob file and in Pebble's cache. Shedding is due.

@@ -19,9 +19,9 @@ import (
 	"veche/host"
 	"veche/internal/consensus/replica"
 	"veche/internal/service"
+	"veche/internal/state/store"
 	"veche/internal/state/values"
 	"veche/raft"
-	"veche/store"
 	"veche/wal"
 )
 

@@ -9,8 +9,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"veche/internal/state/store"
 	"veche/internal/sys/uncached"
-	"veche/store"
 )
 
 // Files implements values.Cached. It returns the tables and blob files.

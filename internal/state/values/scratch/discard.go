@@ -3,7 +3,7 @@ package scratch
 import (
 	"errors"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // None implements store.Values, and keeps nothing. A store with it has only the lengths and hashes of

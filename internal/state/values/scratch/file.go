@@ -6,7 +6,7 @@ import (
 	"hash/maphash"
 	"os"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // Budget is how many bytes of large values a command keeps in memory. Less data need no File.

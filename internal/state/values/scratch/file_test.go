@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"veche/store"
+	"veche/internal/state/store"
 )
 
 // Goal: a store has the same snapshot with a File, which no name refers to, and whose damage is noticed.

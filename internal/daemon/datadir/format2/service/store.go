@@ -8,8 +8,8 @@ import (
 	"slices"
 
 	"veche/internal/consensus/replica"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // convertStore replays entries on the store in state, which may be nil, and replaces each

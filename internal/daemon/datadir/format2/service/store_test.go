@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"veche/internal/consensus/replica"
+	"veche/internal/state/store"
 	"veche/raft"
-	"veche/store"
 )
 
 // A converted transaction leaves the same keys and history as the original: random nested ones

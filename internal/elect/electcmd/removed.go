@@ -1,0 +1,44 @@
+package electcmd
+
+import (
+	"cmp"
+	"os"
+
+	"github.com/spf13/pflag"
+
+	"veche/internal/daemon/cli"
+	"veche/internal/elect/reach"
+)
+
+// declareRemoved declares the flags that were removed, so that checkRemoved can name what replaces them.
+// The packages still pass --ephemeral beside a witness, where it has no effect.
+func (e *electCall) declareRemoved(fs *pflag.FlagSet) {
+	fs.BoolVar(&e.ephemeral, "ephemeral", false, "")
+	fs.String("expect", "", "")
+	fs.String("dns-delay", "", "")
+	for _, name := range []string{"ephemeral", "expect", "dns-delay"} {
+		fs.Lookup(name).Hidden = true
+	}
+}
+
+// checkRemoved refuses the ways to a cluster that were removed.
+func (e *electCall) checkRemoved(fs *pflag.FlagSet) error {
+	source, witness := e.findWitness(fs)
+	if err := cmp.Or(reach.CheckPeers(e.peers), reach.CheckWitness(source, witness)); err != nil {
+		return err
+	}
+	if e.ephemeral && witness == "" || fs.Changed("expect") || fs.Changed("dns-delay") {
+		return cli.Usagef("--ephemeral, --expect and --dns-delay were removed. Stop all candidates, and then use a list "+
+			"in --peers with a lasting --data-dir, --store with PostgreSQL, or --witness on Kubernetes. %s", reach.Changelog)
+	}
+	return nil
+}
+
+// removedVariable looks up the one variable of veche serve that a voter must refuse. The others are left to the
+// command, which may be a server itself.
+func removedVariable(name string) (string, bool) {
+	if name != "VECHE_RENEWALS_IN_LOG" {
+		return "", false
+	}
+	return os.LookupEnv(name)
+}

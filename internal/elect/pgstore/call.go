@@ -1,0 +1,123 @@
+package pgstore
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"veche/internal/elect/postgres"
+	"veche/internal/rules/election"
+	"veche/internal/rules/table"
+)
+
+// kind says how a request begins.
+type kind = table.Kind
+
+const (
+	read    kind = iota // with one snapshot
+	renewal             // at once, so that no other writer holds it up
+	write               // with sqlTurn
+)
+
+// A request is a transaction.
+type request struct {
+	kind       kind
+	statements func() []statement // is called before each attempt
+	urgent     bool               // it does not wait behind ordinary requests
+	once       bool               // it must not take effect twice
+	enters     bool               // it creates keys
+	hints      bool               // its last statement is sqlHeir or sqlHeirs
+	bulky      bool               // its answer may be large
+	vital      bool               // other candidates may wait for it; see Client.renew
+	optional   bool               // a failure ends it, and is not logged
+	floor      int64              // the revision of a write must exceed it
+
+	// clock dates a grant or a renewal, and is nil for other requests. It is that of the rules, which counts a suspend.
+	clock func() election.Time
+}
+
+func fixed(statements ...statement) func() []statement {
+	return func() []statement { return statements }
+}
+
+// An answer is the result of a request.
+type answer struct {
+	table.Header
+	rows       []postgres.Rows // of each statement
+	origin     origin
+	hasWitness bool
+	repeated   bool          // an earlier attempt may still take effect
+	sent       election.Time // by the clock of the request, just before its first byte
+}
+
+// An attempt is a request on its way to the sender and back.
+type attempt struct {
+	request
+	sql  []statement
+	done chan struct{} // closed when the rest is set
+
+	answer
+	err   error
+	cause postgres.Cause
+}
+
+// isLarge reports whether an attempt or its answer may take long on a slow line.
+func (a *attempt) isLarge() bool {
+	return a.bulky || slices.ContainsFunc(a.sql, func(s statement) bool { return len(s.String()) > smallMax })
+}
+
+// call repeats a request until it is answered.
+func (c *Client) call(ctx context.Context, r request) (answer, error) {
+	repeated, stuck, began := false, false, time.Now()
+	for retry := retryMin; ; retry = min(2*retry, retryMax) {
+		a := &attempt{request: r, sql: r.statements(), done: make(chan struct{})}
+		if err := c.submit(ctx, a); err != nil {
+			return answer{}, err
+		}
+		if a.err == nil {
+			a.repeated = repeated
+			return a.answer, nil
+		}
+		if r.vital && !stuck && time.Since(began) > c.cfg.TTL {
+			stuck = true
+			c.stuck.Add(1)
+			defer c.stuck.Add(-1)
+		}
+		if isRefusal(a.err) {
+			retry = refusedPause
+		}
+		repeated = repeated || a.cause == postgres.Unanswered
+		spent := r.once && (repeated || time.Since(began) > onceMax)
+		if spent || r.optional || c.cfg.Timeout != 0 || !pause(ctx, retry) {
+			return answer{}, a.err
+		}
+	}
+}
+
+// submit waits for the outcome of an attempt. If ctx ends first, one that is under way goes on.
+func (c *Client) submit(ctx context.Context, a *attempt) error {
+	queue := c.ordinary
+	if a.kind == renewal {
+		queue = c.renewals
+	} else if a.urgent {
+		queue = c.urgent
+	}
+	for {
+		select {
+		case queue <- a:
+			queue = nil
+		case <-a.done:
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		case <-c.ctx.Done():
+			return c.ctx.Err()
+		}
+	}
+}
+
+func isRefusal(err error) bool {
+	_, is := errors.AsType[postgres.Refusal](err)
+	return is
+}

@@ -1,0 +1,73 @@
+package pgstore
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"veche/internal/elect/backend"
+)
+
+// Get implements backend.Client.
+func (c *Client) Get(ctx context.Context, key string) (value string, exists bool, err error) {
+	name, _ := split(key)
+	a, err := c.call(ctx, request{kind: read, bulky: true, statements: fixed(bind(sqlRead, []string{}, []string{name}))})
+	if err != nil || len(a.rows[0]) == 0 {
+		return "", false, err
+	}
+	return parseEntry(a.rows[0][0]).Value, true, nil
+}
+
+// PutIf implements backend.Client.
+func (c *Client) PutIf(ctx context.Context, candidate string, token int64, key, value string) (bool, error) {
+	if err := checkValue(value); err != nil {
+		return false, err
+	}
+	slash := strings.LastIndexByte(candidate, '/')
+	digits, _, _ := strings.Cut(candidate[slash+1:], ",")
+	lease, err := strconv.ParseInt(digits, 16, 64)
+	if err != nil {
+		return false, err
+	}
+	name, rest := split(key)
+	defer c.polls.wrote(name)
+	for {
+		place, sound := c.placeOf(lease)
+		if !sound {
+			return false, nil
+		}
+		sql := bind(sqlPutIf, lease, candidate[:slash], token, name, rest, value, text(place))
+		a, err := c.call(ctx, request{kind: write, once: true, statements: fixed(sql)})
+		if err != nil || a.Place == place {
+			return err == nil && len(a.rows[0]) > 0, err
+		}
+	}
+}
+
+func checkValue(value string) error {
+	if len(value) > ValueMax {
+		return backend.Refusal(fmt.Sprintf("the value is too large: it has %d bytes; the limit is %d", len(value), ValueMax))
+	}
+	return nil
+}
+
+// Delete implements backend.Client.
+func (c *Client) Delete(ctx context.Context, key string) error {
+	name, _ := split(key)
+	defer c.polls.wrote(name)
+	_, err := c.call(ctx, request{kind: write, once: true, statements: fixed(bind(sqlDelete, name))})
+	return err
+}
+
+// Claim implements backend.Client. Of another value that is much longer, it returns the beginning.
+func (c *Client) Claim(ctx context.Context, key, value, from, to string) (string, error) {
+	name, rest := split(key)
+	a, err := c.call(ctx, request{kind: write, statements: fixed(
+		bind(sqlClaim, from, to, nil, name, rest, value), bind(sqlClaimed, name, len(value)+nameMax),
+	)})
+	if err != nil || len(a.rows[1]) == 0 {
+		return "", err
+	}
+	return row(a.rows[1][0]).bytes(0), nil
+}
