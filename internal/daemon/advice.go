@@ -9,7 +9,7 @@ import (
 )
 
 // shownFlags returns the flags that this server has, for a message. A digest stays out of logs, since its password can be guessed from it.
-func (c *setup) shownFlags() []string {
+func (c *Setup) shownFlags() []string {
 	const digest = "--zookeeper-super-digest="
 	flags := slices.Clone(c.Said)
 	for k, flag := range flags {
@@ -21,7 +21,7 @@ func (c *setup) shownFlags() []string {
 }
 
 // againCommand is the command line that this server has, but to start a cluster that was founded.
-func (c *setup) againCommand() string {
+func (c *Setup) againCommand() string {
 	parts := append([]string{"veche", "serve"}, c.shownFlags()...)
 	if !c.Given["data-dir"] {
 		parts = append(parts, cli.FlagText("data-dir", c.DataDir))
@@ -30,7 +30,7 @@ func (c *setup) againCommand() string {
 }
 
 // joinCommand is the command line that this server has, but to join a cluster.
-func (c *setup) joinCommand(endpoints string) string {
+func (c *Setup) joinCommand(endpoints string) string {
 	if c.Embedded {
 		return "the same command, with " + cli.FlagText("join", endpoints)
 	}
@@ -40,7 +40,7 @@ func (c *setup) joinCommand(endpoints string) string {
 			parts = append(parts, flag)
 		}
 	}
-	if own := c.peerAddr(""); !c.Given["advertise-peer"] && own != c.ListenPeer {
+	if own := c.PeerAddr(""); !c.Given["advertise-peer"] && own != c.ListenPeer {
 		parts = append(parts, cli.FlagText("advertise-peer", own))
 	}
 	variable := func(name string) bool { return os.Getenv(name) != "" }
@@ -51,6 +51,6 @@ func (c *setup) joinCommand(endpoints string) string {
 }
 
 // fullError is what a server says that has no room, at its end or at its start.
-func (c *setup) fullError() error {
+func (c *Setup) fullError() error {
 	return cli.Failf("the disk is full: free space on %s, and start %s again; nothing that was confirmed is lost", c.DataDir, c.Name)
 }

@@ -46,7 +46,7 @@ func loadAge(dir string, id raft.ClusterID) *clusterAge {
 }
 
 // AgeIn reports whether the cluster that has reached a term was restored or recovered, and returns its age if so.
-func (n *node) AgeIn(term raft.Term) (age time.Duration, isSuccessor bool) {
+func (n *Node) AgeIn(term raft.Term) (age time.Duration, isSuccessor bool) {
 	return n.age.read(), successor.IsSuccessor(term)
 }
 

@@ -54,7 +54,7 @@ func (a *accession) read() (predecessor raft.NodeID, given bool) {
 func (e *Embedded) Reign() election.Reign { return e.member.Load().reign() }
 
 // HasLeader reports whether the voter knows a leader.
-func (e *Embedded) HasLeader() bool { return e.member.Load().host.Brief().Leader != 0 }
+func (e *Embedded) HasLeader() bool { return e.member.Load().Host.Brief().Leader != 0 }
 
 // StepAside implements steward.Leader.
 func (e *Embedded) StepAside(ctx context.Context, to uint64, ttl time.Duration) error {
@@ -69,13 +69,13 @@ func (s *Seated) StepAside(ctx context.Context, to uint64, ttl time.Duration) er
 	return s.m.stepAside(ctx, raft.NodeID(to), ttl)
 }
 
-func (m *member) reign() election.Reign {
-	if m.host.Brief().Leader != m.self {
+func (m *Member) reign() election.Reign {
+	if m.Host.Brief().Leader != m.Self {
 		return election.Reign{}
 	}
-	s := m.host.Status()
+	s := m.Host.Status()
 	predecessor, given := m.accession.read()
-	self, _ := s.Config.Member(m.self)
+	self, _ := s.Config.Member(m.Self)
 	r := election.Reign{
 		Term: uint64(s.Term), Config: uint64(s.ConfigIndex), Predecessor: uint64(predecessor),
 		Busy: s.Transferee != 0 || len(s.Config.Outgoing) > 0 || s.ConfigIndex > s.Commit || s.Verdict.Own.Cause != progress.None,
@@ -110,11 +110,11 @@ func silenceOf(s *host.Status, id raft.NodeID) raft.Duration {
 }
 
 // stepAside transfers leadership if all disks pass a test quickly enough for ttl, and for the leases of other clients.
-func (m *member) stepAside(ctx context.Context, to raft.NodeID, ttl time.Duration) error {
-	s := m.host.Status()
-	ctx, cancel := context.WithTimeout(ctx, max(handOverMax, time.Duration(s.ElectionMax)))
+func (m *Member) stepAside(ctx context.Context, to raft.NodeID, ttl time.Duration) error {
+	s := m.Host.Status()
+	ctx, cancel := context.WithTimeout(ctx, max(HandOverMax, time.Duration(s.ElectionMax)))
 	defer cancel()
-	m.host.View(func(sm host.StateMachine) {
+	m.Host.View(func(sm host.StateMachine) {
 		for _, l := range service.StoreOf(sm).Leases() {
 			if l.Kept {
 				ttl = min(ttl, time.Duration(l.Left)*time.Millisecond)
@@ -122,12 +122,12 @@ func (m *member) stepAside(ctx context.Context, to raft.NodeID, ttl time.Duratio
 		}
 	})
 	// Raft abandons a transfer after one election timeout.
-	limit, began := min(time.Duration(election.TripMax(election.Time(ttl))), time.Duration(s.ElectionMin)/2), m.host.Now()
-	if err := m.host.Examine(ctx); err != nil {
+	limit, began := min(time.Duration(election.TripMax(election.Time(ttl))), time.Duration(s.ElectionMin)/2), m.Host.Now()
+	if err := m.Host.Examine(ctx); err != nil {
 		return err
 	}
-	if took := time.Duration(m.host.Now() - began); took > limit {
+	if took := time.Duration(m.Host.Now() - began); took > limit {
 		return fmt.Errorf("a test of the voters' disks took %v, and the limit for a safe transfer is %v", took.Round(time.Millisecond), limit)
 	}
-	return m.host.Transfer(ctx, to)
+	return m.Host.Transfer(ctx, to)
 }

@@ -25,19 +25,19 @@ import (
 // admitted is the standing of a member whose disk counts, as its status has it.
 const admitted = "admitted"
 
-// refuses reports whether an error of a host says that a cluster does not take its directory.
-func refuses(err error) bool {
+// Refuses reports whether an error of a host says that a cluster does not take its directory.
+func Refuses(err error) bool {
 	return errors.Is(err, host.ErrRemoved) || errors.Is(err, host.ErrOtherDisk) || errors.Is(err, host.ErrNotMember) ||
 		errors.Is(err, errSought)
 }
 
 // next prepares the directory for the next member, after the last one has stopped. It returns who that is if a
 // cluster has added it, and nil if the directory decides.
-func (s *search) next(ctx context.Context) (*origin, error) {
+func (s *search) next(ctx context.Context) (*Origin, error) {
 	m, c := s.m, s.m.cfg
-	own, status := m.ownNode(), m.host.Status()
+	own, status := m.ownNode(), m.Host.Status()
 	removed := errors.Is(status.Err, host.ErrRemoved) && m.wasRemovedByOperator()
-	refused := refuses(status.Err) || own.Stray()
+	refused := Refuses(status.Err) || own.Stray()
 	blank := status.LastIndex == 0 && (refused || status.Cluster == raft.ClusterID{})
 	if blank {
 		if err := m.discardBlank(); err != nil {
@@ -45,7 +45,7 @@ func (s *search) next(ctx context.Context) (*origin, error) {
 		}
 	}
 	resolving, cancel := context.WithTimeout(ctx, comebackAskMax)
-	s.seat.Refused, s.seat.Local = true, c.isLocal(resolving, c.peerAddr(""))
+	s.seat.Refused, s.seat.Local = true, c.isLocal(resolving, c.PeerAddr(""))
 	cancel()
 	var standIn closers
 	defer standIn.closeAll()
@@ -92,9 +92,9 @@ func (s *search) hasSuccessor() bool {
 }
 
 // takeSeat carries out a step. It returns who this server is if that has given it a place.
-func (s *search) takeSeat(ctx context.Context, leader *voterlist.Node, step comeback.Step) (*origin, error) {
+func (s *search) takeSeat(ctx context.Context, leader *voterlist.Node, step comeback.Step) (*Origin, error) {
 	c := *s.m.cfg
-	c.AdvertisePeer = c.peerAddr("")
+	c.AdvertisePeer = c.PeerAddr("")
 	change := server.MemberChange{Name: c.Name, Client: c.AdvertiseClient, Replaces: api.ID(step.Old)}
 	switch step.Action {
 	case comeback.Taken:
@@ -112,7 +112,7 @@ func (s *search) takeSeat(ctx context.Context, leader *voterlist.Node, step come
 	default:
 		const text = "this voter's directory is empty or outdated; it takes its seat again once the old member is silent"
 		if s.told != text {
-			s.m.log.Info(text, "dir", c.DataDir)
+			s.m.Log.Info(text, "dir", c.DataDir)
 		}
 		s.told = text
 		return nil, nil
@@ -122,19 +122,19 @@ func (s *search) takeSeat(ctx context.Context, leader *voterlist.Node, step come
 	defer time.AfterFunc(joinTakeMax, cancel).Stop()
 	request := &server.ChangeRequest{Changes: []server.MemberChange{change}, Cluster: leader.Cluster}
 	report, err := server.Change(ctx, api.AtPeerPort(leader.Addr), request)
-	var o *origin
+	var o *Origin
 	if err == nil && step.Action != comeback.Clear {
-		o, err = c.joined(report, true, s.m.log)
+		o, err = c.Joined(report, true, s.m.Log)
 	}
 	if err != nil && err.Error() != s.told {
 		s.told = err.Error()
-		s.m.log.Warn("the cluster does not take this voter yet; trying again", "err", view.ChangeText(err))
+		s.m.Log.Warn("the cluster does not take this voter yet; trying again", "err", view.ChangeText(err))
 	}
 	return o, nil
 }
 
 // isLocal reports whether an address is one of this machine.
-func (c *setup) isLocal(ctx context.Context, addr string) bool {
+func (c *Setup) isLocal(ctx context.Context, addr string) bool {
 	urls, _ := endpoint.Parse(addr)       // checked
 	own, _ := c.Platform.InterfaceAddrs() // without them, the voter waits for a TTL
 	return slices.ContainsFunc(urls, func(u endpoint.URL) bool {

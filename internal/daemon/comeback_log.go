@@ -26,6 +26,6 @@ func ofComeback(r slog.Record) (is bool) {
 }
 
 // isOutdone reports whether a line has the host's general advice for an outage, while the voter has better.
-func (c *setup) isOutdone(r slog.Record) bool {
+func (c *Setup) isOutdone(r slog.Record) bool {
 	return c.listed.advised.Load() && strings.HasPrefix(r.Message, "this server knows no leader")
 }

@@ -22,8 +22,8 @@ func TestDeploy_SettingsAreRight(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c.Name != "n2" || c.peerAddr("") != "10.0.0.2:2380" || c.AdvertiseClient != "10.0.0.2:2379" {
-		t.Errorf("with the file for systemd n2 is %s at %s and %s", c.Name, c.peerAddr(""), c.AdvertiseClient)
+	if c.Name != "n2" || c.PeerAddr("") != "10.0.0.2:2380" || c.AdvertiseClient != "10.0.0.2:2379" {
+		t.Errorf("with the file for systemd n2 is %s at %s and %s", c.Name, c.PeerAddr(""), c.AdvertiseClient)
 	}
 
 	text, err := os.ReadFile("../../deploy/kubernetes/veche.yaml")
@@ -60,8 +60,8 @@ func TestDeploy_SettingsAreRight(t *testing.T) {
 	if c, err = configure(t, nil, vars, ""); err != nil {
 		t.Fatal(err)
 	}
-	if len(vars) < 6 || len(c.Peers) != 3 || c.Name != "veche-1" || c.peerAddr("") != "veche-1.veche-peers:2380" || c.ListenClient != ":2379" || c.ListenHTTP != ":2381" {
-		t.Errorf("in Kubernetes veche-1 is %s at %s, and listens on %s and %s", c.Name, c.peerAddr(""), c.ListenClient, c.ListenHTTP)
+	if len(vars) < 6 || len(c.Peers) != 3 || c.Name != "veche-1" || c.PeerAddr("") != "veche-1.veche-peers:2380" || c.ListenClient != ":2379" || c.ListenHTTP != ":2381" {
+		t.Errorf("in Kubernetes veche-1 is %s at %s, and listens on %s and %s", c.Name, c.PeerAddr(""), c.ListenClient, c.ListenHTTP)
 	}
 	vars["VECHE_INITIAL_CLUSTER"], vars["VECHE_JOIN"] = "", "veche-0.veche-peers.veche.svc:2379" // as the README sets them
 	if c, err = configure(t, nil, vars, ""); err != nil || c.Join == "" {

@@ -15,7 +15,7 @@ import (
 )
 
 // discover sets the peers and this server's address from the records, if --discovery-srv is set.
-func (c *setup) discover(ctx context.Context) error {
+func (c *Setup) discover(ctx context.Context) error {
 	if c.SRV.Domain == "" {
 		return nil
 	}
@@ -49,7 +49,7 @@ func (c *setup) discover(ctx context.Context) error {
 
 // lookUpMembers returns the addresses in etcd's records for peers with TLS and without, sorted. One of
 // the two may be missing, but not fail: a part of the founders would found another cluster.
-func (c *setup) lookUpMembers(ctx context.Context) ([]string, error) {
+func (c *Setup) lookUpMembers(ctx context.Context) ([]string, error) {
 	var addresses, names []string
 	for _, kind := range []struct{ service, scheme string }{{"etcd-server-ssl", endpoint.HTTPS}, {"etcd-server", endpoint.HTTP}} {
 		service := strings.TrimSuffix(kind.service+"-"+c.SRV.Suffix, "-")

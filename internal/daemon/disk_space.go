@@ -90,7 +90,7 @@ func (v volume) fileShares() (shares capacity.DiskShares, room int64) {
 }
 
 // fitFiles adapts the files of the log and of the engine to the disk.
-func (m *member) fitFiles() {
+func (m *Member) fitFiles() {
 	shares, room := m.volume.fileShares()
 	m.wal.SetSegmentBytes(shares.Segment)
 	m.values.engine.Fit(shares.Engine, room)
@@ -104,17 +104,17 @@ func (m *member) fitFiles() {
 const fullDiskText = "the disk is full; this voter goes on while its reserve lasts, so free some space"
 
 // warnOfFullDisk tells the operator of a voter, who would not notice otherwise, since no write is refused.
-func (m *member) warnOfFullDisk(free int64) {
+func (m *Member) warnOfFullDisk(free int64) {
 	switch v := m.volume; {
 	case free >= roomFactor*fullBytes:
 		v.warned.Store(false)
 	case v.reserve.Lean && free < fullBytes && !v.warned.Swap(true):
-		m.log.Warn(fullDiskText, "data", v.dir, "reserve", v.reserve.Size())
+		m.Log.Warn(fullDiskText, "data", v.dir, "reserve", v.reserve.Size())
 	}
 }
 
 // keepFilesFitting calls fitFiles until ctx ends.
-func (m *member) keepFilesFitting(ctx context.Context) {
+func (m *Member) keepFilesFitting(ctx context.Context) {
 	for ; ; m.fitFiles() {
 		select {
 		case <-time.After(lazytimer.UntilBeat(fitEvery)):

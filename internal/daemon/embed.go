@@ -22,7 +22,7 @@ type Embedded struct {
 	// restarts, calls fail as they would over a network; then Conn connects again.
 	Conn *grpc.ClientConn
 
-	member atomic.Pointer[member] // the latest
+	member atomic.Pointer[Member] // the latest
 	stop   context.CancelFunc
 	done   chan struct{}
 	err    error // set before done is closed
@@ -37,11 +37,11 @@ type Embedded struct {
 // until Leave is called or it fails.
 func Embed(ctx context.Context, settings *config.Config, log *slog.Logger) (*Embedded, error) {
 	settings.LogNotes(log)
-	cfg := newSetup(settings)
+	cfg := NewSetup(settings)
 	if log = Lower(log, isRoutine); cfg.isListed() {
 		log = Lower(log, func(r slog.Record) bool { return ofComeback(r) || cfg.isOutdone(r) })
 	}
-	m, err := startMember(ctx, cfg, log)
+	m, err := StartMember(ctx, cfg, log)
 	if err != nil {
 		return nil, err
 	}
@@ -49,10 +49,10 @@ func Embed(ctx context.Context, settings *config.Config, log *slog.Logger) (*Emb
 	e.look = sync.OnceFunc(func() { close(e.looked) })
 	e.member.Store(m)
 	e.Conn, err = cli.DialBy("embedded", func(ctx context.Context, network, addr string) (net.Conn, error) {
-		return e.member.Load().dial(ctx, network, addr)
+		return e.member.Load().DialGRPC(ctx, network, addr)
 	}, cli.Lasting(ctx)...)
 	if err != nil {
-		return nil, errors.Join(err, m.leave())
+		return nil, errors.Join(err, m.Leave())
 	}
 	ctx, e.stop = context.WithCancel(context.WithoutCancel(ctx))
 	go func() {
@@ -63,7 +63,7 @@ func Embed(ctx context.Context, settings *config.Config, log *slog.Logger) (*Emb
 }
 
 // run waits for the end of ctx or of the server, which it restarts after host.ErrSpoiled, or as a new member.
-func (e *Embedded) run(ctx context.Context, cfg *setup, log *slog.Logger) error {
+func (e *Embedded) run(ctx context.Context, cfg *Setup, log *slog.Logger) error {
 	defer e.look()
 	for m := e.member.Load(); ; e.member.Store(m) {
 		s := newSearch(m)
@@ -71,20 +71,20 @@ func (e *Embedded) run(ctx context.Context, cfg *setup, log *slog.Logger) error 
 		if ctx.Err() != nil && cfg.isListed() {
 			m.letOthersIn()
 		}
-		makesWay = makesWay || cfg.isListed() && refuses(m.host.Err())
-		limit := drainMax
+		makesWay = makesWay || cfg.isListed() && Refuses(m.Host.Err())
+		limit := DrainMax
 		if makesWay {
 			limit = seatDrainMax // its requests wait for a leader in vain
 			e.returning.Store(true)
 			e.look()
 			m.readHolding()
 		}
-		err := m.leaveWithin(limit)
-		switch cfg.placed = nil; {
+		err := m.LeaveWithin(limit)
+		switch cfg.Placed = nil; {
 		case ctx.Err() != nil && !makesWay:
 			return err
 		case makesWay:
-			if cfg.placed, err = s.next(ctx); ctx.Err() != nil {
+			if cfg.Placed, err = s.next(ctx); ctx.Err() != nil {
 				return nil
 			} else if err != nil {
 				return err
@@ -94,7 +94,7 @@ func (e *Embedded) run(ctx context.Context, cfg *setup, log *slog.Logger) error 
 		}
 		cfg = new(*cfg)              // the steward may still be asking the last member
 		cfg.Found = cfg.Config.Found // the last start has replaced it by its decision
-		if m, err = startMember(ctx, cfg, log); err != nil {
+		if m, err = StartMember(ctx, cfg, log); err != nil {
 			return err
 		}
 	}
@@ -109,7 +109,7 @@ func (e *Embedded) await(ctx context.Context, s *search) (makesWay bool) {
 		watching.Go(func() {
 			defer cancel()
 			makesWay = s.watch(ctx, func(outdated bool) {
-				if outdated || m.host.Brief().Joining {
+				if outdated || m.Host.Brief().Joining {
 					e.returning.Store(true)
 				}
 				e.look()
@@ -120,9 +120,9 @@ func (e *Embedded) await(ctx context.Context, s *search) (makesWay bool) {
 	}
 	select {
 	case <-ctx.Done():
-	case <-s.m.host.Done():
-	case err := <-s.m.served:
-		s.m.served <- err
+	case <-s.m.Host.Done():
+	case err := <-s.m.Served:
+		s.m.Served <- err
 	}
 	cancel()
 	watching.Wait()
@@ -139,7 +139,7 @@ func (e *Embedded) Returning() bool {
 		return false
 	}
 	m := e.member.Load()
-	s := m.host.Status()
+	s := m.Host.Status()
 	committed := s.ConfigIndex <= s.Commit && len(s.Config.Outgoing) == 0
 	return s.Leader == 0 || s.Err != nil || !committed || s.Brief().Joining
 }
@@ -148,7 +148,7 @@ func (e *Embedded) Returning() bool {
 func (e *Embedded) Unready(ctx context.Context) string { return e.member.Load().unreadyNow(ctx) }
 
 // MissingFounders returns a sentence about the founders that a first start waits for, or "".
-func (e *Embedded) MissingFounders() string { return e.member.Load().missingFounders() }
+func (e *Embedded) MissingFounders() string { return e.member.Load().MissingFounders() }
 
 // Done returns a channel that is closed when the server has stopped. Leave then returns why.
 func (e *Embedded) Done() <-chan struct{} { return e.done }

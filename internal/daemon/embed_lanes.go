@@ -11,8 +11,8 @@ import (
 // Addresses returns the peer ports of the other members. With Dial it implements lifelane.Servers.
 func (e *Embedded) Addresses() (addresses []string) {
 	m := e.member.Load()
-	for _, other := range m.host.Status().Config.Members {
-		if other.ID != m.self && other.PeerAddr != "" {
+	for _, other := range m.Host.Status().Config.Members {
+		if other.ID != m.Self && other.PeerAddr != "" {
 			addresses = append(addresses, api.AtPeerPort(other.PeerAddr))
 		}
 	}
@@ -21,5 +21,5 @@ func (e *Embedded) Addresses() (addresses []string) {
 
 // Dial connects to the requests at one of Addresses.
 func (e *Embedded) Dial(ctx context.Context, address string) (net.Conn, error) {
-	return e.member.Load().guard.Dial(ctx, strings.TrimPrefix(address, api.AtPeerPort("")))
+	return e.member.Load().Guard.Dial(ctx, strings.TrimPrefix(address, api.AtPeerPort("")))
 }

@@ -20,7 +20,7 @@ const tunnelDrainMax = 100 * time.Millisecond
 
 // PeerRoutes returns what the peer port of an embedded server has for the further processes of all candidates.
 // An ephemeral candidate answers them itself.
-func (n *node) PeerRoutes() map[string]http.HandlerFunc {
+func (n *Node) PeerRoutes() map[string]http.HandlerFunc {
 	m := n.m
 	if !m.cfg.servesClientsAtPeerPort() {
 		return nil
@@ -31,7 +31,7 @@ func (n *node) PeerRoutes() map[string]http.HandlerFunc {
 			sharedport.Report(w, r, func() (sharing.Report, <-chan struct{}) { return m.report(settings) })
 		},
 		sharedport.TunnelRoute: func(w http.ResponseWriter, r *http.Request) {
-			inside, err := m.dial(r.Context(), "tcp", "embedded")
+			inside, err := m.DialGRPC(r.Context(), "tcp", "embedded")
 			if err != nil {
 				panic(http.ErrAbortHandler) // the server is stopping
 			}
@@ -42,21 +42,21 @@ func (n *node) PeerRoutes() map[string]http.HandlerFunc {
 }
 
 // servesClientsAtPeerPort reports whether this is a voter of veche elect that keeps its disk.
-func (c *setup) servesClientsAtPeerPort() bool { return c.Embedded && c.seat == nil }
+func (c *Setup) servesClientsAtPeerPort() bool { return c.Embedded && c.seat == nil }
 
 // ServesClientsAtPeerPort tells the status that commands can use the peer ports of this cluster.
-func (n *node) ServesClientsAtPeerPort() bool { return n.m.cfg.servesClientsAtPeerPort() }
+func (n *Node) ServesClientsAtPeerPort() bool { return n.m.cfg.servesClientsAtPeerPort() }
 
 // clientsAtPeerPort returns transport.Config.Clients. Such a client has shown a member's keys, so it could read and
 // write the log anyway.
-func (m *member) clientsAtPeerPort() func(context.Context, net.Conn, []byte) {
+func (m *Member) clientsAtPeerPort() func(context.Context, net.Conn, []byte) {
 	if !m.cfg.servesClientsAtPeerPort() {
 		return nil
 	}
 	return func(ctx context.Context, client net.Conn, head []byte) {
-		dial := m.dialHTTP
+		dial := m.DialHTTP
 		if bytes.HasPrefix(head, []byte("PRI ")) {
-			dial = m.dial
+			dial = m.DialGRPC
 		}
 		inside, err := dial(ctx, "tcp", "embedded")
 		if err != nil {
@@ -70,7 +70,7 @@ func (m *member) clientsAtPeerPort() func(context.Context, net.Conn, []byte) {
 }
 
 // report is the argument of sharedport.Report.
-func (m *member) report(settings []sharing.Setting) (sharing.Report, <-chan struct{}) {
+func (m *Member) report(settings []sharing.Setting) (sharing.Report, <-chan struct{}) {
 	r := sharing.Report{Settings: settings, Deployed: m.cfg.Deployed != nil && m.cfg.Deployed()}
 	r.Unready = cmp.Or(m.obstacle(), "the voter of this candidate knows no leader")
 	select {
@@ -81,14 +81,14 @@ func (m *member) report(settings []sharing.Setting) (sharing.Report, <-chan stru
 	if left := m.cfg.listed.left.Load(); left != nil {
 		r.Left = *left
 	}
-	changed := m.host.Changed()
-	s := m.host.Status()
+	changed := m.Host.Changed()
+	s := m.Host.Status()
 	if r.Cluster = s.Cluster; s.Leader != 0 {
 		r.Unready, changed = m.unready(), nil
 	}
 	for _, member := range s.Config.Members {
 		switch v := (sharing.Voter{Peer: member.PeerAddr, Client: member.ClientAddr}); {
-		case member.ID == m.self:
+		case member.ID == m.Self:
 			r.Addr, r.Voters = v.Peer, slices.Insert(r.Voters, 0, v)
 		case slices.Contains(s.Config.Voters, member.ID):
 			r.Voters = append(r.Voters, v)

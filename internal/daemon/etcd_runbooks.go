@@ -21,7 +21,7 @@ import (
 // does the rest at its next start. Its files are deleted only if its own cluster has replaced it, and each other member says that it lacks no value.
 
 // etcdRestored returns what etcdutl has written, if this server is to start on that.
-func (c *setup) etcdRestored() *datadir.EtcdRestored {
+func (c *Setup) etcdRestored() *datadir.EtcdRestored {
 	if !c.EtcdDirectory || c.RestoreEtcd == nil {
 		return nil
 	}
@@ -51,9 +51,9 @@ func (s *start) takeEtcdRestore() error {
 		if err != nil {
 			return err
 		}
-		s.log.Warn("the restored data replace those that this server had; remove these when you no longer need them", "kept", kept)
+		s.Log.Warn("the restored data replace those that this server had; remove these when you no longer need them", "kept", kept)
 	}
-	s.log.Info("restoring what etcdutl has written", "dir", dir, "members", r.Cluster)
+	s.Log.Info("restoring what etcdutl has written", "dir", dir, "members", r.Cluster)
 	var report strings.Builder
 	r.Out, r.Progress = &report, s.progress
 	if r.File, err = found.Take(); err != nil {
@@ -62,24 +62,24 @@ func (s *start) takeEtcdRestore() error {
 		err = s.cfg.RestoreEtcd(s.ctx, r)
 	}
 	if err != nil {
-		s.log.Warn("etcdutl's files are not restored, and the next start tries again. If the error names a flag, give it to veche restore, with the snapshot that etcdutl had")
+		s.Log.Warn("etcdutl's files are not restored, and the next start tries again. If the error names a flag, give it to veche restore, with the snapshot that etcdutl had")
 		if stuck := found.PutBack(); stuck != nil {
-			s.log.Warn("etcdutl's files are not back in their place; the next start goes on with them", "err", stuck)
+			s.Log.Warn("etcdutl's files are not back in their place; the next start goes on with them", "err", stuck)
 		}
 		return err
 	}
 	for line := range strings.Lines(report.String()) {
 		if strings.HasPrefix(line, " ") || strings.Contains(line, "warning:") { // the others say how to start the server
-			s.log.Info("restored", "result", strings.Join(strings.Fields(line), " "))
+			s.Log.Info("restored", "result", strings.Join(strings.Fields(line), " "))
 		}
 	}
-	s.log.Info("etcdutl's files are restored, and may be removed once the cluster serves", "file", r.File)
+	s.Log.Info("etcdutl's files are restored, and may be removed once the cluster serves", "file", r.File)
 	s.imported = true
 	return nil
 }
 
 // restorationOf returns the restore that gives the cluster which etcdutl was asked for.
-func (c *setup) restorationOf(found *datadir.EtcdRestored) (config.EtcdRestore, error) {
+func (c *Setup) restorationOf(found *datadir.EtcdRestored) (config.EtcdRestore, error) {
 	r := config.EtcdRestore{Dir: c.DataDir, Name: found.Self.Name}
 	members := found.Members
 	if c.ForceNew {
@@ -116,7 +116,7 @@ func (s *start) yieldToSuccessor() error {
 		return nil // identify refuses it
 	}
 	if fate == filesUsed {
-		s.log.Warn("the folder member was removed, but this server's data are beside it, and it starts with them. It gives them up only with "+
+		s.Log.Warn("the folder member was removed, but this server's data are beside it, and it starts with them. It gives them up only with "+
 			"--initial-cluster-state=existing, after etcdctl member remove and member add. Do not empty the directory instead: "+
 			"the cluster would refuse this server until it is replaced, and could lose its majority. "+
 			"To end this warning, remove the file member-removed", "dir", c.DataDir)
@@ -131,10 +131,10 @@ func (s *start) yieldToSuccessor() error {
 		err = os.RemoveAll(kept)
 	}
 	if !outdated || err != nil {
-		s.log.Warn("this server joins as a new member. Its old files may have data that the cluster lacks; remove them when you no longer need them", "kept", kept)
+		s.Log.Warn("this server joins as a new member. Its old files may have data that the cluster lacks; remove them when you no longer need them", "kept", kept)
 		return nil
 	}
-	s.log.Info("the folder member was removed, and the cluster has replaced this member; its old files are deleted", "old", server.ID(id.Member).String())
+	s.Log.Info("the folder member was removed, and the cluster has replaced this member; its old files are deleted", "old", server.ID(id.Member).String())
 	return nil
 }
 
@@ -150,7 +150,7 @@ const (
 // askFate asks the servers of the list whether they have replaced the member old.
 func (s *start) askFate(old raft.NodeID) fate {
 	c := *s.cfg // seedFromPeers changes it
-	if !c.mode().Added() || c.seedFromPeers(s.ctx) != nil {
+	if !c.Mode().Added() || c.seedFromPeers(s.ctx) != nil {
 		return filesUsed
 	}
 	answers := c.askSeeds(s.ctx)
@@ -233,7 +233,7 @@ func (s *start) markDataDir() error {
 		}
 	}
 	if err := datadir.Guard(dir); err != nil {
-		s.log.Warn("if etcd is started with this data directory by mistake, it may serve an empty store", "dir", dir, "err", err)
+		s.Log.Warn("if etcd is started with this data directory by mistake, it may serve an empty store", "dir", dir, "err", err)
 	}
 	return nil
 }

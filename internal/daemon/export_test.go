@@ -18,21 +18,21 @@ var (
 
 // StartAndLeave starts a server, which leaves at once. It returns its name, and whether it has founded a cluster.
 func StartAndLeave(ctx context.Context, settings *config.Config, log *slog.Logger) (name string, founded bool, err error) {
-	cfg := newSetup(settings)
-	m, err := startMember(ctx, cfg, log)
+	cfg := NewSetup(settings)
+	m, err := StartMember(ctx, cfg, log)
 	if err == nil {
-		err = m.leave()
+		err = m.Leave()
 	}
 	return cfg.Name, cfg.Found, err
 }
 
 // CheckImported returns the error of a server that finds an imported snapshot on its disk.
 func CheckImported(ctx context.Context, settings *config.Config, disk *raft.Restored) error {
-	return newSetup(settings).checkImported(ctx, disk)
+	return NewSetup(settings).checkImported(ctx, disk)
 }
 
 // Host returns the host of the latest start.
-func (e *Embedded) Host() *host.Host { return e.member.Load().host }
+func (e *Embedded) Host() *host.Host { return e.member.Load().Host }
 
 // EndServing reports an error as the end of serving.
-func (e *Embedded) EndServing(err error) { e.member.Load().served <- err }
+func (e *Embedded) EndServing(err error) { e.member.Load().Served <- err }

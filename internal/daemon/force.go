@@ -16,7 +16,7 @@ import (
 
 // forceNewCluster does what veche recover does, if --force-new-cluster is new on the command line.
 // It leaves a directory that is empty, unreadable or another server's to the start.
-func (c *setup) forceNewCluster(ctx context.Context, log *slog.Logger) error {
+func (c *Setup) forceNewCluster(ctx context.Context, log *slog.Logger) error {
 	if !c.ForceNew {
 		return nil
 	}
@@ -47,7 +47,7 @@ func (c *setup) forceNewCluster(ctx context.Context, log *slog.Logger) error {
 }
 
 // recordForce records in the data directory whether this start has the flag.
-func (c *setup) recordForce() error {
+func (c *Setup) recordForce() error {
 	var err error
 	if c.ForceNew {
 		err = datadir.Mark(c.DataDir, datadir.ForcedName)

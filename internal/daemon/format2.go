@@ -14,7 +14,7 @@ import (
 )
 
 // openLog opens the data directory, and converts it if it is of format 2.
-func (c *setup) openLog(fs wal.FS, o *origin, opt wal.Options, log *slog.Logger) (*wal.Log, error) {
+func (c *Setup) openLog(fs wal.FS, o *Origin, opt wal.Options, log *slog.Logger) (*wal.Log, error) {
 	if !datadir.IsFormat2(o.id) {
 		return wal.Open(fs, c.DataDir, o.id, opt)
 	}
@@ -34,7 +34,7 @@ func (c *setup) openLog(fs wal.FS, o *origin, opt wal.Options, log *slog.Logger)
 }
 
 // format2Origin is whoAmI for a directory of format 2.
-func (c *setup) format2Origin(id wal.Identity) (*origin, error) {
+func (c *Setup) format2Origin(id wal.Identity) (*Origin, error) {
 	var old service.Origin
 	name := filepath.Join(c.DataDir, service.OriginName)
 	b, err := os.ReadFile(name)
@@ -60,5 +60,5 @@ func (c *setup) format2Origin(id wal.Identity) (*origin, error) {
 			"start this server once with the --name, --initial-cluster (or else --listen-peer) and --cluster-token that it had then", c.DataDir)
 	}
 	c.Name, id.Token = id.Name, c.ClusterToken
-	return &origin{id: id, known: true, initial: old.Initial, format2: old}, nil
+	return &Origin{id: id, known: true, initial: old.Initial, format2: old}, nil
 }

@@ -21,8 +21,8 @@ import (
 	"veche/wal"
 )
 
-// mode returns the settings that bear on founding.
-func (c *setup) mode() founding.Settings {
+// Mode returns the settings that bear on founding.
+func (c *Setup) Mode() founding.Settings {
 	s := founding.Settings{Found: c.Found, Join: c.Join != "", Existing: c.ClusterState == "existing", Listed: len(c.Peers)}
 	switch {
 	case c.seat != nil:
@@ -36,20 +36,20 @@ func (c *setup) mode() founding.Settings {
 }
 
 // checkClaimed refuses a start on an empty directory before anything is written to it.
-func (c *setup) checkClaimed() error {
+func (c *Setup) checkClaimed() error {
 	if _, known, _ := wal.ReadIdentity(wal.OS(), c.DataDir); known {
 		return nil
 	}
-	return c.refusal(founding.Decide(c.mode(), founding.Disk{Claimed: c.claimed()}).Reason, c.Name)
+	return c.refusal(founding.Decide(c.Mode(), founding.Disk{Claimed: c.Claimed()}).Reason, c.Name)
 }
 
 // decideFounding makes the decision with which the host starts.
-func (c *setup) decideFounding(o *origin, disk *raft.Restored, self raft.Member, log *slog.Logger) error {
+func (c *Setup) decideFounding(o *Origin, disk *raft.Restored, self raft.Member, log *slog.Logger) error {
 	d := founding.Read(disk, self, o.initial, o.cluster)
-	d.Known, d.Claimed = o.known, c.claimed()
-	c.decision = founding.Decide(c.mode(), d)
-	c.Found = c.decision.Action == founding.FoundAlone
-	switch c.decision.Action {
+	d.Known, d.Claimed = o.known, c.Claimed()
+	c.Decision = founding.Decide(c.Mode(), d)
+	c.Found = c.Decision.Action == founding.FoundAlone
+	switch c.Decision.Action {
 	case founding.Resume, founding.MeetFounders:
 		_ = os.Remove(filepath.Join(c.DataDir, datadir.ClaimedName)) // there is rarely one
 	case founding.AwaitCluster: // the search logs why
@@ -60,11 +60,11 @@ func (c *setup) decideFounding(o *origin, disk *raft.Restored, self raft.Member,
 		}
 		log.Warn(cmp.Or(hint, c.emptyAlone()))
 	}
-	return c.refusal(c.decision.Reason, o.id.Name)
+	return c.refusal(c.Decision.Reason, o.id.Name)
 }
 
 // refusal returns the error for a reason, or nil if there is none. owner is the name in the data directory.
-func (c *setup) refusal(why founding.Reason, owner string) error {
+func (c *Setup) refusal(why founding.Reason, owner string) error {
 	claim := filepath.Join(c.DataDir, datadir.ClaimedName)
 	switch why {
 	case founding.Exists:
@@ -78,8 +78,8 @@ func (c *setup) refusal(why founding.Reason, owner string) error {
 	return nil
 }
 
-// missingFounders returns a sentence about the founders that a first start waits for, or "".
-func (m *member) missingFounders() string {
+// MissingFounders returns a sentence about the founders that a first start waits for, or "".
+func (m *Member) MissingFounders() string {
 	missing := m.awaitedFounders()
 	if why := m.obstacle(); why != "" || missing == "" {
 		return why
@@ -88,8 +88,8 @@ func (m *member) missingFounders() string {
 }
 
 // awaitedFounders returns their names and addresses. A listed voter goes by its search, which precedes Raft.
-func (m *member) awaitedFounders() string {
-	s, verdict := m.host.Status(), m.listed.verdict.Load()
+func (m *Member) awaitedFounders() string {
+	s, verdict := m.Host.Status(), m.listed.verdict.Load()
 	var missing []string
 	for _, x := range s.Config.Members {
 		answers := verdict != nil && !slices.Contains(verdict.Names, x.Name)
@@ -102,7 +102,7 @@ func (m *member) awaitedFounders() string {
 }
 
 // foundingHint returns what to do while a first start waits for the servers awaited.
-func (c *setup) foundingHint(standing raft.Standing, awaited string) string {
+func (c *Setup) foundingHint(standing raft.Standing, awaited string) string {
 	if c.isListed() && standing != raft.Pledged {
 		return fmt.Sprintf("the cluster is founded once all in %s have met, and there is no answer from %s. "+
 			"Start each of them. If one runs, check its port, and that it has the same %s", c.PeersFlag(), awaited, c.KeysName())
@@ -125,7 +125,7 @@ func (c *setup) foundingHint(standing raft.Standing, awaited string) string {
 }
 
 // ignoredListHint returns what to do if the list of founders differs from the one on the disk, and otherwise "".
-func (c *setup) ignoredListHint(recorded raft.Configuration) string {
+func (c *Setup) ignoredListHint(recorded raft.Configuration) string {
 	var was, now []string
 	for _, m := range recorded.Members {
 		was = append(was, m.Name)
@@ -147,16 +147,16 @@ func (c *setup) ignoredListHint(recorded raft.Configuration) string {
 var errRemoved = errors.New("this server was removed from the cluster")
 
 // refused returns what to do with a server whose data directory the cluster does not take.
-func (m *member) refused(why error) error {
-	s := m.host.Status()
+func (m *Member) refused(why error) error {
+	s := m.Host.Status()
 	m.discardNew()
 	if errors.Is(why, host.ErrRemoved) {
 		why = errRemoved
 	}
-	if m.cfg.decision.Wary {
-		m.claim()
+	if m.cfg.Decision.Wary {
+		m.Claim()
 	}
-	if m.cfg.decision.Wary || m.cfg.AdvisesEtcdctl {
+	if m.cfg.Decision.Wary || m.cfg.AdvisesEtcdctl {
 		return cli.Failf("%v. %s", why, m.cfg.rejoinAdvice())
 	}
 	at := m.otherClients(s.Config.Members)
@@ -174,22 +174,22 @@ func (m *member) refused(why error) error {
 const withoutMajority = "If the other voters are not a majority, start those that are down; if they are lost, or there is only one, run veche recover on one that has its data"
 
 // replaceAdvice returns how this server takes its old place with an empty disk. at are client addresses of others.
-func (c *setup) replaceAdvice(at string) string {
+func (c *Setup) replaceAdvice(at string) string {
 	return fmt.Sprintf("%s. Otherwise replace the member, and start it again with an empty data directory:\n  %s\n  %s", withoutMajority, c.replaceCommand(c.Name, at), c.joinCommand(at))
 }
 
 // lostAsSuccessor returns the error of a server with an empty log if the cluster has a member that has started
 // at its address, or nil. Such a server has called itself by the id of a founder whom it had replaced.
-func (m *member) lostAsSuccessor() error {
+func (m *Member) lostAsSuccessor() error {
 	c := *m.cfg // seedFromPeers changes it
-	ctx, cancel := context.WithTimeout(m.asking, 2*joinAskMax)
+	ctx, cancel := context.WithTimeout(m.Asking, 2*joinAskMax)
 	defer cancel()
 	if c.Join != "" || c.seedFromPeers(ctx) != nil {
 		return nil
 	}
 	answers := view.AskAll(ctx, c.Seeds, joinAskMax)
 	newest := newestReport(answers)
-	if newest == nil || !slices.ContainsFunc(newest.Members, func(x server.MemberReport) bool { return c.isOwn(x.Peer) && x.Started && raft.NodeID(x.ID) != m.self }) {
+	if newest == nil || !slices.ContainsFunc(newest.Members, func(x server.MemberReport) bool { return c.isOwn(x.Peer) && x.Started && raft.NodeID(x.ID) != m.Self }) {
 		return nil
 	}
 	m.discardNew()
@@ -210,24 +210,24 @@ func (m *member) lostAsSuccessor() error {
 }
 
 // discardNew removes the data directory of a refused server if this process has made it: nothing is in it.
-func (m *member) discardNew() {
-	if !m.made && !m.cfg.decision.Wary {
+func (m *Member) discardNew() {
+	if !m.made && !m.cfg.Decision.Wary {
 		return
 	}
 	if m.hadValues {
-		m.log.Warn("the data directory is kept, since its values are those of an earlier log, and may be the last copy; move it away", "dir", m.cfg.DataDir)
+		m.Log.Warn("the data directory is kept, since its values are those of an earlier log, and may be the last copy; move it away", "dir", m.cfg.DataDir)
 		return
 	}
 	if err := datadir.Empty(m.cfg.DataDir); err != nil {
-		m.log.Warn("the new data directory is of no use, and cannot be removed", "dir", m.cfg.DataDir, "err", err)
+		m.Log.Warn("the new data directory is of no use, and cannot be removed", "dir", m.cfg.DataDir, "err", err)
 	}
 }
 
 // otherClients returns the client addresses of the other members, for a command.
-func (m *member) otherClients(members []raft.Member) string {
+func (m *Member) otherClients(members []raft.Member) string {
 	var clients []string
 	for _, x := range members {
-		if x.ID != m.self && x.ClientAddr != "" {
+		if x.ID != m.Self && x.ClientAddr != "" {
 			clients = append(clients, x.ClientAddr)
 		}
 	}

@@ -29,24 +29,24 @@ var (
 
 // foundingRest returns how long this server listens for an earlier cluster before it founds one. A
 // long election timeout stands for a slow network.
-func (c *setup) foundingRest() time.Duration {
-	if !c.decision.Wary {
+func (c *Setup) foundingRest() time.Duration {
+	if !c.Decision.Wary {
 		return 0
 	}
-	return c.dialRest()
+	return c.DialRest()
 }
 
-// dialRest returns how long the members of an earlier cluster may take to dial this server.
-func (c *setup) dialRest() time.Duration {
+// DialRest returns how long the members of an earlier cluster may take to dial this server.
+func (c *Setup) DialRest() time.Duration {
 	var rest time.Duration
 	urls, _ := endpoint.Parse(c.ListenPeer) // checked
 	for _, u := range urls {
 		switch host, port := u.HostPort(); {
 		case port == 0 && !u.IsSocket(): // no member can have dialed it
 		case u.IsSocket() || cli.Loopback(host):
-			rest = max(rest, restNearby, c.ElectionTimeout.Min)
+			rest = max(rest, RestNearby, c.ElectionTimeout.Min)
 		default:
-			rest = max(rest, restFar, c.ElectionTimeout.Min)
+			rest = max(rest, RestFar, c.ElectionTimeout.Min)
 		}
 	}
 	return rest
@@ -54,29 +54,29 @@ func (c *setup) dialRest() time.Duration {
 
 // dialed is called when another server has dialed this one, under whatever id. It stops this server
 // if it is about to found a cluster.
-func (c *setup) dialed(r host.Receiver) {
-	if c.decision.Wary && r.(*host.Host).Status().Standing.Blank() {
+func (c *Setup) dialed(r host.Receiver) {
+	if c.Decision.Wary && r.(*host.Host).Status().Standing.Blank() {
 		r.Refused(errSought)
 	}
 }
 
-// dialedByAnother is called when a member of another cluster has dialed this server. It stops the
+// DialedByAnother is called when a member of another cluster has dialed this server. It stops the
 // server for good if its own cluster may be an accident.
-func (m *member) dialedByAnother() {
+func (m *Member) DialedByAnother() {
 	h := m.dialable.Load()
-	if h == nil || !founding.GivesWay(m.cfg.mode(), m.own(), new(h.Status().Status)) {
+	if h == nil || !founding.GivesWay(m.cfg.Mode(), m.own(), new(h.Status().Status)) {
 		return
 	}
 	m.yield.Do(func() {
-		m.claim()
+		m.Claim()
 		h.Refused(m.cfg.refusal(founding.Second, m.cfg.Name))
 	})
 }
 
 // foreignDial is dialedByAnother, but a listed voter first asks the dialer, if it knows that one's address.
-func (m *member) foreignDial(addr string) {
+func (m *Member) foreignDial(addr string) {
 	if !m.cfg.isListed() || addr == "" {
-		m.dialedByAnother()
+		m.DialedByAnother()
 		return
 	}
 	select {
@@ -87,7 +87,7 @@ func (m *member) foreignDial(addr string) {
 
 // judgeDialers asks each member of another cluster that dials, until ctx ends. It stops this server if the dialer
 // contests its cluster, or keeps failing to answer. A single failure may be that of a node which is about to join.
-func (m *member) judgeDialers(ctx context.Context) {
+func (m *Member) judgeDialers(ctx context.Context) {
 	var failedAt time.Time
 	for {
 		select {
@@ -99,8 +99,8 @@ func (m *member) judgeDialers(ctx context.Context) {
 				failedAt = time.Time{}
 			case len(nodes) == 0 && failing > dialerLasts:
 				failedAt = time.Now()
-			case len(nodes) > 0, failing > restFar:
-				m.dialedByAnother()
+			case len(nodes) > 0, failing > RestFar:
+				m.DialedByAnother()
 			}
 		case <-ctx.Done():
 			return
@@ -109,23 +109,23 @@ func (m *member) judgeDialers(ctx context.Context) {
 }
 
 // own returns this server's id and disk.
-func (m *member) own() raft.Member { return raft.Member{ID: m.self, Incarnation: m.wal.Incarnation()} }
+func (m *Member) own() raft.Member { return raft.Member{ID: m.Self, Incarnation: m.wal.Incarnation()} }
 
 // awaitFounding waits until this server leads the cluster that it founds, or has stopped.
 // Clients wait in the queue of the listener meanwhile, as they do while etcd starts.
-func (m *member) awaitFounding(ctx context.Context) {
-	if !m.cfg.decision.Wary {
+func (m *Member) awaitFounding(ctx context.Context) {
+	if !m.cfg.Decision.Wary {
 		return
 	}
-	m.log.Info("the data directory is empty; founding a cluster, unless an earlier one dials this server first", "wait", m.cfg.foundingRest().String())
+	m.Log.Info("the data directory is empty; founding a cluster, unless an earlier one dials this server first", "wait", m.cfg.foundingRest().String())
 	for {
-		changed := m.host.Changed()
-		if m.host.Status().Leader != 0 {
+		changed := m.Host.Changed()
+		if m.Host.Status().Leader != 0 {
 			return
 		}
 		select {
 		case <-changed:
-		case <-m.host.Done():
+		case <-m.Host.Done():
 			return
 		case <-ctx.Done():
 			return
@@ -133,28 +133,28 @@ func (m *member) awaitFounding(ctx context.Context) {
 	}
 }
 
-// claim records in the data directory that an earlier cluster has dialed this server.
-func (m *member) claim() {
+// Claim records in the data directory that an earlier cluster has dialed this server.
+func (m *Member) Claim() {
 	dir := m.cfg.DataDir
 	err := os.MkdirAll(dir, 0o700)
 	if err == nil {
 		err = datadir.Mark(dir, datadir.ClaimedName)
 	}
 	if err != nil {
-		m.log.Warn("the data directory does not record that a cluster has dialed this server", "dir", dir, "err", err)
+		m.Log.Warn("the data directory does not record that a cluster has dialed this server", "dir", dir, "err", err)
 	}
 }
 
 // unclaim undoes claim, once that cluster is dead.
-func (m *member) unclaim() {
+func (m *Member) unclaim() {
 	_ = os.Remove(filepath.Join(m.cfg.DataDir, datadir.ClaimedName)) // there is rarely one
 }
 
-// claimed reports whether claim was called for the data directory.
-func (c *setup) claimed() bool { return datadir.Exists(c.DataDir, datadir.ClaimedName) }
+// Claimed reports whether claim was called for the data directory.
+func (c *Setup) Claimed() bool { return datadir.Exists(c.DataDir, datadir.ClaimedName) }
 
 // rejoinAdvice returns how a lone founder that has lost its data enters its cluster again.
-func (c *setup) rejoinAdvice() string {
+func (c *Setup) rejoinAdvice() string {
 	if !c.Embedded {
 		return c.etcdRejoin()
 	}
@@ -162,7 +162,7 @@ func (c *setup) rejoinAdvice() string {
 }
 
 // etcdRejoin returns how a server that has lost its data enters its cluster again.
-func (c *setup) etcdRejoin() string {
+func (c *Setup) etcdRejoin() string {
 	return fmt.Sprintf("If %s has another data directory, start it with that. Otherwise remove it from the cluster if it is listed (etcdctl member list, etcdctl member remove), "+
 		"add it (etcdctl member add %s --peer-urls URL), and start it with an empty directory and the settings that this prints. %s", c.Name, c.Name, withoutMajority)
 }

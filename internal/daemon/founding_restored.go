@@ -16,7 +16,7 @@ import (
 // list would report it as silent, and advise founding a cluster without it. So that reads its notice.
 
 // watchRestored records which of the awaited founders were restored, until this server has a cluster or ctx ends.
-func (m *member) watchRestored(ctx context.Context) {
+func (m *Member) watchRestored(ctx context.Context) {
 	restored := map[string]bool{} // one that stops answering stays
 	for {
 		select {
@@ -24,7 +24,7 @@ func (m *member) watchRestored(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		s := m.host.Status()
+		s := m.Host.Status()
 		if !s.Standing.Blank() {
 			return
 		}
@@ -40,7 +40,7 @@ func (m *member) watchRestored(ctx context.Context) {
 }
 
 // foundingHint returns what to do while a first start waits for the servers awaited.
-func (m *member) foundingHint(standing raft.Standing, awaited string) string {
+func (m *Member) foundingHint(standing raft.Standing, awaited string) string {
 	if m.cfg.isListed() {
 		awaited = m.awaitedFounders()
 	}
@@ -50,7 +50,7 @@ func (m *member) foundingHint(standing raft.Standing, awaited string) string {
 	names := m.awaitedRestored.Load()
 	if names == nil || len(*names) == 0 {
 		if standing == raft.Pledged {
-			return cmp.Or(m.cfg.ignoredListHint(m.host.Status().Config), m.cfg.foundingHint(standing, awaited))
+			return cmp.Or(m.cfg.ignoredListHint(m.Host.Status().Config), m.cfg.foundingHint(standing, awaited))
 		}
 		return m.cfg.foundingHint(standing, awaited)
 	}

@@ -49,7 +49,7 @@ type beginnings struct {
 	peers        []config.Peer
 	id           wal.Identity
 	empty, known string // directories
-	invitation   origin // what a cluster answers to a newcomer
+	invitation   Origin // what a cluster answers to a newcomer
 }
 
 func newBeginnings(t *testing.T) *beginnings {
@@ -58,7 +58,7 @@ func newBeginnings(t *testing.T) *beginnings {
 		b.peers = append(b.peers, config.Peer{Name: name, Addr: "unix://" + filepath.Join(b.empty, name)})
 	}
 	b.id = wal.Identity{Member: b.peers[0].FounderID(), Name: "n1"}
-	b.invitation = origin{id: b.id, initial: config.Founders(b.peers), cluster: raft.ClusterID{1}}
+	b.invitation = Origin{id: b.id, initial: config.Founders(b.peers), cluster: raft.ClusterID{1}}
 	testenv.Check(t, b.open(wal.OS(), b.known).Close())
 	return b
 }
@@ -70,7 +70,7 @@ func (b *beginnings) open(fs wal.FS, dir string) *wal.Log {
 }
 
 // setup returns the setup for the name of a row.
-func (b *beginnings) setup(command, dir string) *setup {
+func (b *beginnings) setup(command, dir string) *Setup {
 	has := func(word string) bool { return strings.Contains(command, word) }
 	c := &config.Config{Name: "n1", DataDir: dir, ListenPeer: b.peers[0].Addr, Found: has("found"), Embedded: has("elect") || has("seat")}
 	c.FoundsAlone = has("etcd")
@@ -86,14 +86,14 @@ func (b *beginnings) setup(command, dir string) *setup {
 		c.ClusterState = "existing"
 	}
 	if !has("seat") {
-		return newSetup(c)
+		return NewSetup(c)
 	}
 	seat := diskless.Seat{ID: b.id.Member, Config: config.Founders(c.Peers)}
 	if has("invited") {
 		seat.Cluster = b.invitation.cluster
 	}
 	c.InitialCluster, c.Peers, c.Ephemeral = "", nil, &config.Ephemeral{}
-	s := newSetup(c)
+	s := NewSetup(c)
 	s.seat = &Seat{Seat: seat}
 	return s
 }
@@ -134,7 +134,7 @@ func (b *beginnings) outcome(command, disk string, claimed bool) string {
 		testenv.Check(b.t, os.WriteFile(claim, nil, 0o600))
 	}
 	var logged strings.Builder
-	m := &member{cfg: b.setup(command, dir), log: slog.New(slog.NewTextHandler(&logged, nil)), wal: b.log(disk), self: b.id.Member}
+	m := &Member{cfg: b.setup(command, dir), Log: slog.New(slog.NewTextHandler(&logged, nil)), wal: b.log(disk), Self: b.id.Member}
 	defer m.wal.Close()
 	core, asked, err := b.decide(m)
 	if err != nil {
@@ -159,43 +159,43 @@ func letterIf(holds bool, letter string) string {
 }
 
 // decide runs the steps before the host starts, and reports whether the server has asked a cluster to take it.
-func (b *beginnings) decide(m *member) (core raft.Config, asked bool, err error) {
+func (b *beginnings) decide(m *Member) (core raft.Config, asked bool, err error) {
 	c, disk := m.cfg, m.wal.Restored(datadir.Group)
 	if err := c.checkClaimed(); err != nil {
 		return core, false, err
 	}
 	ended, cancel := context.WithCancel(b.t.Context())
 	cancel()
-	o, err := c.whoAmI(ended, func(context.Context) (*origin, error) { asked = true; return new(b.invitation), nil })
+	o, err := c.whoAmI(ended, func(context.Context) (*Origin, error) { asked = true; return new(b.invitation), nil })
 	if err != nil {
 		return core, asked, err
 	}
 	if c.rejoin(ended, o, m.wal, slog.New(slog.DiscardHandler)) != nil { // it has tried to ask
 		asked, o.initial, o.cluster = true, b.invitation.initial, b.invitation.cluster
 	}
-	err = c.decideFounding(o, &disk, m.own(), m.log)
+	err = c.decideFounding(o, &disk, m.own(), m.Log)
 	return c.raft(o, &disk), asked, err
 }
 
 // dial starts a host that founds nothing, and returns the letters for what the running server does.
-func (b *beginnings) dial(m *member, core raft.Config) string {
+func (b *beginnings) dial(m *Member, core raft.Config) string {
 	var err error
-	m.host, err = host.Start(host.Config{
+	m.Host, err = host.Start(host.Config{
 		Raft: raft.Config{Self: core.Self, Initial: b.invitation.initial.Clone(), Cluster: core.Cluster}, Log: m.wal, Logger: slog.New(slog.DiscardHandler),
 		StateMachine: newMachine(memory.Limit{}, &raft.Restored{}),
 		Network:      func(host.Receiver) (host.Network, error) { return noNetwork{}, nil },
 	})
 	testenv.Check(b.t, err)
-	m.dialable.Store(m.host)
+	m.dialable.Store(m.Host)
 	opens := true
 	select {
 	case <-m.newNode().opened:
 		opens = false
 	default:
 	}
-	m.cfg.dialed(m.host)
-	m.dialedByAnother()
-	err = m.host.Stop(b.t.Context())
+	m.cfg.dialed(m.Host)
+	m.DialedByAnother()
+	err = m.Host.Stop(b.t.Context())
 	sought, second := errors.Is(err, errSought), strings.Contains(fmt.Sprint(err), errSecond.Error())
 	if !sought && !second {
 		testenv.Check(b.t, err)

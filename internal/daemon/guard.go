@@ -16,7 +16,7 @@ import (
 )
 
 // newGuard returns the guard of the peer port. It must not be used before the host has its network.
-func (m *member) newGuard(o *origin, machine *server.Machine) *peerguard.Guard {
+func (m *Member) newGuard(o *Origin, machine *server.Machine) *peerguard.Guard {
 	c := m.cfg
 	ports, _ := c.Ports() // checked
 	status := func() host.Status { return m.dialable.Load().Status() }
@@ -30,15 +30,15 @@ func (m *member) newGuard(o *origin, machine *server.Machine) *peerguard.Guard {
 		restored = slices.Concat(list.Voters, list.Learners)
 	}
 	return peerguard.New(peerguard.Config{
-		Dir: c.DataDir, Self: m.self,
+		Dir: c.DataDir, Self: m.Self,
 		PeerKeys: c.peerKeys, ClientKeys: c.clientKeys, PeerFiles: c.PeerTLS.Files, ClientFiles: c.ClientTLS.Files,
 		PlainPort: slices.ContainsFunc(ports, func(p config.Port) bool { return p.Flag == "listen-peer" && !p.IsTLS() }),
 		Initial:   initial, Restored: restored, AuthSeen: o.authSeen,
 		Status: status,
 		Auth:   func() (*store.Auth, context.Context) { return service.FollowAuthOf(machine) },
 		Dial: func(ctx context.Context, address string) (net.Conn, error) {
-			return transport.DialRequests(c.Platform.Context(ctx), c.peerKeys, status().Cluster, m.self, address)
+			return transport.DialRequests(c.Platform.Context(ctx), c.peerKeys, status().Cluster, m.Self, address)
 		},
-		Log: m.log,
+		Log: m.Log,
 	})
 }

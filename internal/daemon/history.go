@@ -19,14 +19,14 @@ func (s *start) compaction() server.Compaction {
 	case datadir.KeepsHistory(s.cfg.DataDir):
 		c = server.Compaction{}
 	default:
-		s.log.Warn("history is discarded after an hour, and earlier if space is short, since this cluster has always done so. " +
+		s.Log.Warn("history is discarded after an hour, and earlier if space is short, since this cluster has always done so. " +
 			"To keep all of it as etcd does, set --auto-compaction-retention=0 on all members")
 	}
 	return c
 }
 
 // KeepsHistory reports whether a member that joins should discard no history without a setting.
-func (n *node) KeepsHistory() bool {
+func (n *Node) KeepsHistory() bool {
 	c := n.m.cfg
 	return c.Space.Compaction == server.Compaction{} || c.EtcdHistory && n.keepsHistory
 }

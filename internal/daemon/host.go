@@ -16,7 +16,7 @@ import (
 )
 
 // raft returns the core's configuration for what the disk holds.
-func (c *setup) raft(o *origin, disk *raft.Restored) raft.Config {
+func (c *Setup) raft(o *Origin, disk *raft.Restored) raft.Config {
 	known, _ := survivor.Configuration(disk)
 	recorded, member := known.Member(o.id.Member)
 	initial := o.initial
@@ -31,7 +31,7 @@ func (c *setup) raft(o *origin, disk *raft.Restored) raft.Config {
 		QuickAlone:      !c.Embedded,
 		FoundingRest:    raft.Duration(c.foundingRest()),
 		Token:           server.TokenID(o.id.Token),
-		PeerAddr:        c.peerAddr(recorded.PeerAddr),
+		PeerAddr:        c.PeerAddr(recorded.PeerAddr),
 		ClientAddr:      c.AdvertiseClient,
 		MaxCommandBytes: server.RequestBytesMax + 4<<10, // with a stamp; members may have different settings
 		ElectionMin:     raft.Duration(c.ElectionTimeout.Min),
@@ -52,8 +52,8 @@ func (c *setup) raft(o *origin, disk *raft.Restored) raft.Config {
 }
 
 // connectPeers gives what makes the host's connection to its peers.
-func (m *member) connectPeers(o *origin, disk *raft.Restored, advertise string, ports listeners, limits transport.Limits, metrics *peerMetrics) func(host.Receiver) (host.Network, error) {
-	c, l, log := m.cfg, m.wal, m.log
+func (m *Member) connectPeers(o *Origin, disk *raft.Restored, advertise string, ports listeners, limits transport.Limits, metrics *peerMetrics) func(host.Receiver) (host.Network, error) {
+	c, l, log := m.cfg, m.wal, m.Log
 	cluster, members := disk.Hard.Cluster, o.initial.Members
 	if known, found := survivor.Configuration(disk); found {
 		members = known.Members
@@ -75,7 +75,7 @@ func (m *member) connectPeers(o *origin, disk *raft.Restored, advertise string, 
 		}
 		t, err := transport.New(transport.Config{
 			Cluster: cluster, Self: o.id.Member, Boot: l.Boot(), Incarnation: l.Incarnation(),
-			Listener: c.Platform.Port(ports.peer), Requests: ports.requests.Serve, Keys: c.peerKeys, Admit: m.guard.Admit, Advertise: endpoint.First(advertise), Peers: addrs, Hints: hints,
+			Listener: c.Platform.Port(ports.peer), Requests: ports.requests.Serve, Keys: c.peerKeys, Admit: m.Guard.Admit, Advertise: endpoint.First(advertise), Peers: addrs, Hints: hints,
 			Receive: c.seat.fence(m.listed.filter(r.Receive)), PeerDown: r.PeerDown, PeerDied: r.PeerDied,
 			NoLifeLanes: !c.LifeLanes || c.seat != nil, Limits: limits, Logger: log, Name: nameIn(r),
 			Clients: m.clientsAtPeerPort(),
@@ -94,7 +94,7 @@ func (m *member) connectPeers(o *origin, disk *raft.Restored, advertise string, 
 			return nil, err
 		}
 		metrics.transport.Store(t)
-		m.guard.Watch(t.Drop)
+		m.Guard.Watch(t.Drop)
 		return t, nil
 	}
 }
@@ -114,7 +114,7 @@ func nameIn(r host.Receiver) func(raft.NodeID) string {
 }
 
 // noteEvent acts on an event of the core. It must not block.
-func (m *member) noteEvent(e raft.Event) {
+func (m *Member) noteEvent(e raft.Event) {
 	if e.Kind != raft.EventCommitted {
 		m.cfg.seat.wake()
 		m.accession.note(e)
@@ -130,7 +130,7 @@ func (m *member) noteEvent(e raft.Event) {
 }
 
 // timeoutLimit returns up to where the election timeout may grow: not at all if it was set.
-func (c *setup) timeoutLimit() raft.Duration {
+func (c *Setup) timeoutLimit() raft.Duration {
 	if c.Given["election-timeout"] {
 		return 0
 	}

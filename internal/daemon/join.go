@@ -31,8 +31,8 @@ var errRefused = errors.New("the cluster refuses this server")
 // join makes this server a learner of the cluster, unless it was added already,
 // and keeps in the data directory who it is. It can be interrupted anywhere and
 // run again.
-func (c *setup) join(ctx context.Context, log *slog.Logger) (*origin, error) {
-	if c.mode().Added() {
+func (c *Setup) join(ctx context.Context, log *slog.Logger) (*Origin, error) {
+	if c.Mode().Added() {
 		if err := c.seedFromPeers(ctx); err != nil {
 			return nil, err
 		}
@@ -70,7 +70,7 @@ func (c *setup) join(ctx context.Context, log *slog.Logger) (*origin, error) {
 
 // tryJoin asks all seeds how they stand, and then those that answered, one after the
 // other, to take this server. An Error is for a person to solve.
-func (c *setup) tryJoin(ctx context.Context, log *slog.Logger) (*origin, error) {
+func (c *Setup) tryJoin(ctx context.Context, log *slog.Logger) (*Origin, error) {
 	answers := c.askSeeds(ctx)
 	if err := view.OneCluster(answers); err != nil {
 		return nil, err
@@ -103,7 +103,7 @@ func (c *setup) tryJoin(ctx context.Context, log *slog.Logger) (*origin, error) 
 			}
 			continue
 		}
-		return c.joined(report, mine, log)
+		return c.Joined(report, mine, log)
 	}
 	return nil, last
 }
@@ -154,7 +154,7 @@ func joinRemedy(refusal error) string {
 
 // askSeeds asks the seeds how they stand. If none of --join answers, they may be peer addresses, at
 // which a server needs no password.
-func (c *setup) askSeeds(ctx context.Context) []view.Answer {
+func (c *Setup) askSeeds(ctx context.Context) []view.Answer {
 	answered := func(a view.Answer) bool { return a.Report != nil || a.Refused }
 	answers := view.AskAll(ctx, c.Seeds, joinAskMax)
 	if c.Join == "" || slices.ContainsFunc(answers, answered) {
@@ -174,7 +174,7 @@ func (c *setup) askSeeds(ctx context.Context) []view.Answer {
 // be called by name. Whoever adds a member sees to its promotion; mine is false
 // when another one did. Two members have this server's address if it is to replace
 // the one that had its disk: the new one has not started yet.
-func (c *setup) joinRequest(r *server.StatusReport) (q server.MemberChange, mine bool, err error) {
+func (c *Setup) joinRequest(r *server.StatusReport) (q server.MemberChange, mine bool, err error) {
 	var old, added *server.MemberReport
 	for k := range r.Members {
 		switch m := &r.Members[k]; {
@@ -197,7 +197,7 @@ func (c *setup) joinRequest(r *server.StatusReport) (q server.MemberChange, mine
 			q.Replaces = old.ID
 		}
 		return q, old != nil || added.Client == c.AdvertiseClient, nil
-	case c.mode().Added():
+	case c.Mode().Added():
 		return q, false, c.notAdded(r, old)
 	case old != nil:
 		return q, false, cli.Failf("the member %s at %s has started before, with another data directory than %s: start it with that one. If it is lost, replace the member, and start this command again:\n  %s",
@@ -207,7 +207,7 @@ func (c *setup) joinRequest(r *server.StatusReport) (q server.MemberChange, mine
 }
 
 // replaceCommand is the command that lets a server with an empty disk take its old place.
-func (c *setup) replaceCommand(name, endpoints string) string {
+func (c *Setup) replaceCommand(name, endpoints string) string {
 	text := fmt.Sprintf("veche member replace %s --detach --endpoints %s", name, endpoints)
 	if c.TLS != "" {
 		text += " " + cli.FlagText("tls", c.TLS) // a member may do what an operator may
@@ -217,9 +217,9 @@ func (c *setup) replaceCommand(name, endpoints string) string {
 	return text
 }
 
-// joined takes what the cluster answered.
-func (c *setup) joined(r *server.ChangeReport, mine bool, log *slog.Logger) (*origin, error) {
-	o := &origin{id: wal.Identity{Name: c.Name, Token: c.ClusterToken}, authSeen: r.AuthRevision}
+// Joined takes what the cluster answered.
+func (c *Setup) Joined(r *server.ChangeReport, mine bool, log *slog.Logger) (*Origin, error) {
+	o := &Origin{id: wal.Identity{Name: c.Name, Token: c.ClusterToken}, authSeen: r.AuthRevision}
 	learner := false
 	for _, m := range r.Members {
 		if c.isOwn(m.Peer) && !m.Started {
@@ -245,10 +245,10 @@ func (c *setup) joined(r *server.ChangeReport, mine bool, log *slog.Logger) (*or
 
 // settle has the configuration record this member's name and priority, and this member in the
 // place of the one that it replaces. It ends when that is done, or with ctx.
-func (m *member) settle(ctx context.Context, cfg *setup, o *origin) {
+func (m *Member) settle(ctx context.Context, cfg *Setup, o *Origin) {
 	told := ""
 	if cfg.Embedded && cfg.Join != "" && o.known {
-		_ = m.host.Read(ctx, func(host.StateMachine) {}) // it may have lost its vote meanwhile
+		_ = m.Host.Read(ctx, func(host.StateMachine) {}) // it may have lost its vote meanwhile
 	}
 	for pause := time.Duration(0); ; pause = settlePause {
 		t := time.NewTimer(pause)
@@ -258,20 +258,20 @@ func (m *member) settle(ctx context.Context, cfg *setup, o *origin) {
 			t.Stop()
 			return
 		}
-		q, more := unsettled(new(m.host.Status()), cfg, o)
+		q, more := unsettled(new(m.Host.Status()), cfg, o)
 		if !more {
 			return
 		}
 		if q == nil {
 			continue
 		}
-		_, err := m.server.Change(ctx, &server.ChangeRequest{Changes: q, Again: true})
+		_, err := m.Server.Change(ctx, &server.ChangeRequest{Changes: q, Again: true})
 		if err == nil {
 			told = ""
 			continue
 		}
 		if what := view.ChangeText(err); what != told && ctx.Err() == nil {
-			m.log.Info("the cluster has not accepted the change to this member yet", "change", q[0].Kind, "err", what)
+			m.Log.Info("the cluster has not accepted the change to this member yet", "change", q[0].Kind, "err", what)
 			told = what
 		}
 	}
@@ -279,7 +279,7 @@ func (m *member) settle(ctx context.Context, cfg *setup, o *origin) {
 
 // unsettled returns the next changes to ask for, nil when one has to wait first;
 // more is false when nothing is left to do.
-func unsettled(s *host.Status, cfg *setup, o *origin) (q []server.MemberChange, more bool) {
+func unsettled(s *host.Status, cfg *Setup, o *Origin) (q []server.MemberChange, more bool) {
 	self, known := s.Config.Member(o.id.Member)
 	if !known || s.Leader == 0 {
 		return nil, true // its log has not come so far, or no majority could decide

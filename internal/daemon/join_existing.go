@@ -19,11 +19,11 @@ import (
 // certificate for clients, and it never adds itself.
 
 // seedFromPeers makes the other servers of the list the ones to ask.
-func (c *setup) seedFromPeers(ctx context.Context) error {
+func (c *Setup) seedFromPeers(ctx context.Context) error {
 	if err := c.discover(ctx); err != nil {
 		return err
 	}
-	c.AdvertisePeer, c.Seeds = c.peerAddr(""), nil
+	c.AdvertisePeer, c.Seeds = c.PeerAddr(""), nil
 	for _, p := range c.Peers {
 		if !c.isOwn(p.Addr) {
 			c.Seeds = append(c.Seeds, api.AtPeerPort(p.Addr))
@@ -43,14 +43,14 @@ func newestReport(answers []view.Answer) *server.StatusReport {
 }
 
 // isOwn reports whether a member with that peer address is this server.
-func (c *setup) isOwn(address string) bool {
+func (c *Setup) isOwn(address string) bool {
 	return endpoint.Overlap(address, c.AdvertisePeer) ||
 		slices.ContainsFunc(c.Peers, func(p config.Peer) bool { return p.Name == c.Name && endpoint.Overlap(address, p.Addr) })
 }
 
 // notAdded returns the error of a server that the cluster does not wait for. old is the member that
 // has started at its address, if any. A follower may just lag behind, so only the leader's word is final.
-func (c *setup) notAdded(r *server.StatusReport, old *server.MemberReport) error {
+func (c *Setup) notAdded(r *server.StatusReport, old *server.MemberReport) error {
 	err := fmt.Errorf("the cluster has no member at %s. Add it first: etcdctl member add %s --peer-urls %s",
 		c.AdvertisePeer, c.Name, cmp.Or(endpoint.Recorded(c.AdvertisePeer, c.OwnKeys())...))
 	if old != nil {

@@ -17,7 +17,7 @@ func TestUnsettled_ReplacesOnlyOnceItHasTheData(t *testing.T) {
 			Members: []raft.Member{{ID: 1, Name: "a"}, {ID: 2, Name: "b"}, {ID: 3, Name: "b"}},
 			Voters:  []raft.NodeID{1, 2}, Learners: []raft.NodeID{3},
 		}
-		changes, more := unsettled(s, newSetup(new(config.Config)), &origin{id: wal.Identity{Member: 3}})
+		changes, more := unsettled(s, NewSetup(new(config.Config)), &Origin{id: wal.Identity{Member: 3}})
 		if !more || (len(changes) == 2) != (name == "ready") {
 			t.Errorf("%s: it asks for %v, and more follows: %v", name, changes, more)
 		}

@@ -34,7 +34,7 @@ func TestJoin_AsksWhoKnowsMost(t *testing.T) {
 			})
 			return memnet.StartHTTP(t, on, mux).Listener.Addr().String()
 		}
-		c := newSetup(&config.Config{Name: "n5", AdvertisePeer: "10.0.0.5:2380", Seeds: []string{report(8, 1), report(9, 2)}})
+		c := NewSetup(&config.Config{Name: "n5", AdvertisePeer: "10.0.0.5:2380", Seeds: []string{report(8, 1), report(9, 2)}})
 		_, err := c.tryJoin(network.WithDial(t.Context(), on.Dialer(0)), slog.New(slog.DiscardHandler))
 		if _, final := errors.AsType[*cli.Error](err); final || err == nil { // the second one only tells how it stands
 			t.Fatalf("it gives up: %v", err)
@@ -45,7 +45,7 @@ func TestJoin_AsksWhoKnowsMost(t *testing.T) {
 // Goal: the command that is printed to be copied works in a cluster with TLS. Method: join with
 // the data directory of a member lost.
 func TestJoin_CommandToCopyHasKeys(t *testing.T) {
-	lost := newSetup(&config.Config{Name: "n1", AdvertisePeer: "10.0.0.1:2380", Join: "10.0.0.2:2379", TLS: "n1"})
+	lost := NewSetup(&config.Config{Name: "n1", AdvertisePeer: "10.0.0.1:2380", Join: "10.0.0.2:2379", TLS: "n1"})
 	_, _, err := lost.joinRequest(&server.StatusReport{Members: []server.MemberReport{{Name: "n1", Peer: lost.AdvertisePeer, Started: true}}})
 	if err == nil || !strings.Contains(err.Error(), "veche member replace n1 --detach --endpoints 10.0.0.2:2379 --tls=n1") {
 		t.Error(err)

@@ -25,7 +25,7 @@ import (
 
 // openKeys opens the keys of both sides. It returns a context for the requests of a server that is no
 // member yet.
-func (c *setup) openKeys(ctx context.Context, log *slog.Logger) (_ context.Context, err error) {
+func (c *Setup) openKeys(ctx context.Context, log *slog.Logger) (_ context.Context, err error) {
 	if c.OwnKeys() {
 		err = c.openOwnKeys(log)
 	} else {
@@ -39,7 +39,7 @@ func (c *setup) openKeys(ctx context.Context, log *slog.Logger) (_ context.Conte
 	}), err
 }
 
-func (c *setup) openOwnKeys(log *slog.Logger) error {
+func (c *Setup) openOwnKeys(log *slog.Logger) error {
 	if c.seat != nil {
 		c.clientKeys, c.peerKeys = c.seat.Keys, c.seat.Keys
 		return nil
@@ -59,7 +59,7 @@ func (c *setup) openOwnKeys(log *slog.Logger) error {
 }
 
 // openSide returns the keys that etcd's settings give a side, or nil.
-func (c *setup) openSide(s *config.Side, log *slog.Logger) (*secure.Keys, error) {
+func (c *Setup) openSide(s *config.Side, log *slog.Logger) (*secure.Keys, error) {
 	if !s.HasKeys() {
 		return nil, nil
 	}
@@ -80,12 +80,12 @@ func (c *setup) openSide(s *config.Side, log *slog.Logger) (*secure.Keys, error)
 
 // selfSign writes the certificate and key that f names, unless they are there and remain valid for a
 // while. So files that a crash has left half written are replaced.
-func (c *setup) selfSign(f *secure.Files, log *slog.Logger) error {
+func (c *Setup) selfSign(f *secure.Files, log *slog.Logger) error {
 	if keys, err := secure.OpenFiles(secure.Files{Cert: f.Cert, Key: f.Key}, nil); err == nil && time.Until(keys.Expires()) > selfSignedLeft {
 		return nil
 	}
 	hosts := slices.Clone(secure.LocalHosts)
-	for _, address := range []string{c.AdvertiseClient, c.ListenClient, c.ListenMore, c.peerAddr(""), c.ListenPeer} {
+	for _, address := range []string{c.AdvertiseClient, c.ListenClient, c.ListenMore, c.PeerAddr(""), c.ListenPeer} {
 		urls, _ := endpoint.Parse(address) // an empty one has no hosts
 		for _, u := range urls {
 			if host, _ := u.HostPort(); host != "" && !slices.Contains(hosts, host) {
@@ -105,7 +105,7 @@ func (c *setup) selfSign(f *secure.Files, log *slog.Logger) error {
 }
 
 // watchKeys reloads the keys of both sides until ctx ends.
-func (c *setup) watchKeys(ctx context.Context, tasks *sync.WaitGroup) {
+func (c *Setup) watchKeys(ctx context.Context, tasks *sync.WaitGroup) {
 	for _, keys := range slices.Compact([]*secure.Keys{c.clientKeys, c.peerKeys}) {
 		if keys != nil && c.seat == nil {
 			tasks.Go(func() { keys.Watch(ctx) })

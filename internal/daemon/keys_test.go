@@ -28,7 +28,7 @@ func TestServeConfig_TakesItsAddressFromTheCertificate(t *testing.T) {
 			t.Fatal(c.args, err)
 		}
 		listens := cfg.ListenClient + " " + cfg.ListenPeer + " " + cfg.ListenHTTP
-		if found := cfg.AdvertiseClient + " " + cfg.peerAddr(""); listens != c.listens || found != c.found {
+		if found := cfg.AdvertiseClient + " " + cfg.PeerAddr(""); listens != c.listens || found != c.found {
 			t.Errorf("%s: it listens on %s, and others find it at %s", c.args, listens, found)
 		}
 	}

@@ -16,25 +16,25 @@ import (
 // drainMax bounds how long a server takes to leave, handOverMax the first part
 // of it: a target that is up takes one round trip and one write.
 const (
-	drainMax    = 5 * time.Second
-	handOverMax = time.Second
+	DrainMax    = 5 * time.Second
+	HandOverMax = time.Second
 )
 
-// leave hands over, drains and closes everything, within drainMax and what a
+// Leave hands over, drains and closes everything, within drainMax and what a
 // sync of the disk takes. The error is why the server had to stop, if it had.
-func (m *member) leave() error { return m.leaveWithin(drainMax) }
+func (m *Member) Leave() error { return m.LeaveWithin(DrainMax) }
 
-func (m *member) leaveWithin(limit time.Duration) error {
+func (m *Member) LeaveWithin(limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
-	failure := m.host.Err()
+	failure := m.Host.Err()
 	m.values.engine.Abandon()
 	m.endTasks()
 	// Requests find the new leader while they are drained.
-	if s := m.host.Status(); s.Role == raft.Leader && len(s.Config.Voters)+len(s.Config.Outgoing) > 1 {
-		handOver, cancel := context.WithTimeout(ctx, max(handOverMax, time.Duration(s.ElectionMax)))
-		if err := m.host.Transfer(handOver, 0); err != nil {
-			m.log.Warn("could not hand over before leaving", "err", err)
+	if s := m.Host.Status(); s.Role == raft.Leader && len(s.Config.Voters)+len(s.Config.Outgoing) > 1 {
+		handOver, cancel := context.WithTimeout(ctx, max(HandOverMax, time.Duration(s.ElectionMax)))
+		if err := m.Host.Transfer(handOver, 0); err != nil {
+			m.Log.Warn("could not hand over before leaving", "err", err)
 		}
 		cancel()
 	}
@@ -43,10 +43,10 @@ func (m *member) leaveWithin(limit time.Duration) error {
 	if abandoned {
 		err = failure
 	}
-	if m.cfg.isListed() && refuses(err) {
+	if m.cfg.isListed() && Refuses(err) {
 		return err // it joins as a new member
 	}
-	blank := m.host.Status().LastIndex == 0
+	blank := m.Host.Status().LastIndex == 0
 	if blank && (errors.Is(err, host.ErrRemoved) || errors.Is(err, host.ErrNotMember)) {
 		if lost := m.lostAsSuccessor(); lost != nil {
 			return lost
@@ -54,9 +54,9 @@ func (m *member) leaveWithin(limit time.Duration) error {
 	}
 	switch {
 	case m.values.Err() != nil && !abandoned:
-		return m.valuesError(m.values.Err(), new(m.host.Status().Config))
+		return m.valuesError(m.values.Err(), new(m.Host.Status().Config))
 	case err == nil:
-		m.log.Info("left")
+		m.Log.Info("left")
 	case errors.Is(err, host.ErrRemoved) && m.cfg.CleanExit && !m.removed && !datadir.Released(m.cfg.DataDir): // the next start may replace it
 		return &cli.Error{Code: cli.OK, Text: removedError(m.cfg.Name, m.cfg.DataDir).Error()}
 	case errors.Is(err, host.ErrRemoved) && (!m.made || !blank):
@@ -70,17 +70,17 @@ func (m *member) leaveWithin(limit time.Duration) error {
 }
 
 // endTasks ends what startTasks and announce have begun.
-func (m *member) endTasks() {
+func (m *Member) endTasks() {
 	m.announced.Close()
 	m.unsettle()
 	m.settled.Wait()
 }
 
 // close drains the server until ctx ends, and closes all parts.
-func (m *member) close(ctx context.Context) error {
+func (m *Member) close(ctx context.Context) error {
 	defer time.AfterFunc(tunnelDrainMax, m.endTunnels).Stop()
-	m.server.Stop(ctx)
-	err := errors.Join(<-m.served, m.host.Stop(ctx), m.guard.Close())
+	m.Server.Stop(ctx)
+	err := errors.Join(<-m.Served, m.Host.Stop(ctx), m.Guard.Close())
 	if e := m.values.Close(); err == nil && e != nil {
 		err = e
 	}

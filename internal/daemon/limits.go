@@ -5,8 +5,8 @@ import "time"
 // How long a server that founds a cluster without being told listens for an earlier one, at least.
 // Members redial twice a second; beyond this machine a packet may be lost, too.
 const (
-	restNearby = time.Second
-	restFar    = 3 * time.Second
+	RestNearby = time.Second
+	RestFar    = 3 * time.Second
 )
 
 // Times of a server that joins.
@@ -21,7 +21,7 @@ const (
 
 // Of an embedded server.
 const (
-	predecessorMax   = 2 * drainMax // an earlier process releases its terms, and then drains
+	predecessorMax   = 2 * DrainMax // an earlier process releases its terms, and then drains
 	predecessorPause = 20 * time.Millisecond
 	openingPauseMax  = time.Second // between two looks at a new cluster that another voter opens
 	insideBytes      = 256 << 10   // in each direction of a connection within the process

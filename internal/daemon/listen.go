@@ -26,7 +26,7 @@ type listeners struct {
 	shown              map[string]string  // for the log: the addresses by flag
 }
 
-func (c *setup) listen(open *closers, before *predecessor) (l listeners, err error) {
+func (c *Setup) listen(open *closers, before *predecessor) (l listeners, err error) {
 	all, err := c.Ports()
 	if err != nil {
 		return l, err
@@ -65,7 +65,7 @@ func (c *setup) listen(open *closers, before *predecessor) (l listeners, err err
 }
 
 // listenAt opens one port.
-func (c *setup) listenAt(p config.Port, before *predecessor) (l net.Listener, err error) {
+func (c *Setup) listenAt(p config.Port, before *predecessor) (l net.Listener, err error) {
 	err = before.await(func() (err error) {
 		switch {
 		case p.IsSocket():
@@ -113,12 +113,12 @@ func (l *listeners) addrOf(flag string) string {
 }
 
 // hostNames returns the names under which HTTP is served, besides those in the certificate.
-func (c *setup) hostNames() []string {
+func (c *Setup) hostNames() []string {
 	names := config.SplitNames(c.HTTPHosts)
 	if c.AnyHostName && len(names) == 0 {
 		return []string{"*"}
 	}
-	for _, address := range []string{c.AdvertiseClient, c.peerAddr(""), c.ListenClient, c.ListenHTTP} {
+	for _, address := range []string{c.AdvertiseClient, c.PeerAddr(""), c.ListenClient, c.ListenHTTP} {
 		urls, _ := endpoint.Parse(address) // an empty one has no names
 		for _, u := range urls {
 			host, _ := u.HostPort()

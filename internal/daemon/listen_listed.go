@@ -14,7 +14,7 @@ import (
 
 // listedPort returns the default port for peers with the number that the list has for this server.
 // It returns false if they are the same, or if an address for peers was set.
-func (c *setup) listedPort(usual config.Port) (config.Port, bool) {
+func (c *Setup) listedPort(usual config.Port) (config.Port, bool) {
 	k := slices.IndexFunc(c.Peers, func(p config.Peer) bool { return p.Name == c.Name })
 	if usual.Flag != "listen-peer" || c.Given["listen-peer"] || c.Given["advertise-peer"] || c.Embedded || k < 0 {
 		return usual, false
@@ -27,7 +27,7 @@ func (c *setup) listedPort(usual config.Port) (config.Port, bool) {
 }
 
 // listenFor opens a port, and the listed one that goes with it. One of the two is enough.
-func (c *setup) listenFor(p config.Port, before *predecessor) (opened []net.Listener, err error) {
+func (c *Setup) listenFor(p config.Port, before *predecessor) (opened []net.Listener, err error) {
 	if listed, ok := c.listedPort(p); ok {
 		if l, err := c.listenAt(listed, before); err == nil {
 			opened = append(opened, l)

@@ -16,18 +16,18 @@ import (
 	"veche/wal"
 )
 
-// member is everything of one running server.
-type member struct {
-	log       *slog.Logger
+// Member is everything of one running server.
+type Member struct {
+	Log       *slog.Logger
 	wal       *wal.Log
 	values    *diskValues
 	volume    volume
-	host      *host.Host
-	guard     *peerguard.Guard
-	server    *server.Server
-	served    chan error // what ended the serving of clients
-	cfg       *setup
-	self      raft.NodeID
+	Host      *host.Host
+	Guard     *peerguard.Guard
+	Server    *server.Server
+	Served    chan error // what ended the serving of clients
+	cfg       *Setup
+	Self      raft.NodeID
 	made      bool // this process made the data directory
 	hadValues bool // the data directory had a folder of values before this process
 	removed   bool // the data directory knew at the start that this server is no member
@@ -36,7 +36,7 @@ type member struct {
 	hasRestored atomic.Bool      // the store has the data that the restored cluster began with
 
 	awaitedRestored atomic.Pointer[[]string] // see watchRestored
-	asking          context.Context          // has what requests to other members need, and never ends
+	Asking          context.Context          // has what requests to other members need, and never ends
 
 	dialable     atomic.Pointer[host.Host] // host, for the transport, which runs before host is set
 	yield        sync.Once                 // of dialedByAnother
@@ -48,8 +48,8 @@ type member struct {
 
 	announced io.Closer // to commands on this machine
 	ballast   []byte
-	// dial connects to the gRPC of an embedded server from within the process, and dialHTTP to its other routes.
-	dial, dialHTTP func(ctx context.Context, network, addr string) (net.Conn, error)
+	// DialGRPC connects to the gRPC of an embedded server from within the process, and dialHTTP to its other routes.
+	DialGRPC, DialHTTP func(ctx context.Context, network, addr string) (net.Conn, error)
 
 	tunnels    context.Context // its end closes those of further processes
 	endTunnels context.CancelFunc

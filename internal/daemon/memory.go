@@ -21,7 +21,7 @@ import (
 
 // limitMemory finds the memory of the process, and lowers the settings that need more. The
 // leader does that for the quota, since all members count.
-func (c *setup) limitMemory(log *slog.Logger) memory.Limit {
+func (c *Setup) limitMemory(log *slog.Logger) memory.Limit {
 	limit := memory.Shared(c.Platform.Memory)
 	if c.Platform.Memory == 0 {
 		limit = memory.Enforce()
@@ -54,7 +54,7 @@ func followMemory(ctx context.Context, limit memory.Limit, embedded bool, log *s
 
 // limitLog lowers the limits of the log to its share of the memory, and reports whether they
 // were higher.
-func (c *setup) limitLog(share int64) bool {
+func (c *Setup) limitLog(share int64) bool {
 	most := cli.ByteSize(max(share, leastLogBytes))
 	if c.MaxLogBytes <= most {
 		return false

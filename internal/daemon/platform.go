@@ -7,6 +7,6 @@ import (
 )
 
 // Platform returns the dial function and the clock for the server. Each is nil on the real machine.
-func (n *node) Platform() (network.DialFunc, func() time.Duration) {
+func (n *Node) Platform() (network.DialFunc, func() time.Duration) {
 	return n.m.cfg.Platform.Dial(), n.m.cfg.Platform.Clock
 }

@@ -23,7 +23,7 @@ type predecessor struct {
 // predecessor returns how long to wait for ports and the data directory. An embedded server
 // waits if the directory was used before, since it outlives its application by a moment, and a
 // supervisor restarts that at once.
-func (c *setup) predecessor(ctx context.Context, log *slog.Logger) *predecessor {
+func (c *Setup) predecessor(ctx context.Context, log *slog.Logger) *predecessor {
 	if _, err := os.Lstat(filepath.Join(c.DataDir, "LOCK")); err != nil || !c.Embedded {
 		return &predecessor{}
 	}

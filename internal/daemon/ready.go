@@ -12,23 +12,23 @@ import (
 const readyPause = 20 * time.Millisecond
 
 // MeansToVote reports whether this server has joined in order to vote.
-func (n *node) MeansToVote() bool {
+func (n *Node) MeansToVote() bool {
 	return n.m.cfg.Join != "" && !n.m.cfg.Learner || n.m.cfg.seat != nil
 }
 
 // noteReady waits until this member has caught up with a leader, so that writes can succeed, or until ctx ends.
-func (m *member) noteReady(ctx context.Context) {
+func (m *Member) noteReady(ctx context.Context) {
 	if !m.cfg.ReadyLine && !datadir.Exists(m.cfg.DataDir, datadir.EtcdKeptName) {
 		return
 	}
-	if !awaitReady(ctx, m.host) {
+	if !awaitReady(ctx, m.Host) {
 		return
 	}
 	if err := datadir.MarkOutdated(m.cfg.DataDir); err != nil {
-		m.log.Warn("the data directory does not record that the earlier files in it are outdated", "err", err)
+		m.Log.Warn("the data directory does not record that the earlier files in it are outdated", "err", err)
 	}
 	if m.cfg.ReadyLine {
-		m.log.Info("ready to serve client requests") // test containers and scripts wait for these words
+		m.Log.Info("ready to serve client requests") // test containers and scripts wait for these words
 	}
 }
 

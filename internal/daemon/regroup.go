@@ -40,16 +40,16 @@ var (
 func (s *start) settleRestore() error {
 	r, err := repair.ReadRestored(s.cfg.DataDir)
 	if err != nil { // a log that is not settled takes no part in any cluster
-		s.log.Warn("the record of the restore is ignored; if this server has not served since, restore it again", "err", err)
+		s.Log.Warn("the record of the restore is ignored; if this server has not served since, restore it again", "err", err)
 	}
 	if r == nil || !r.Begun || r.Settled {
 		return nil
 	}
-	if err := s.cfg.predecessor(s.ctx, s.log).await(func() error { return r.Settle(wal.OS(), s.cfg.DataDir) }); err != nil {
+	if err := s.cfg.predecessor(s.ctx, s.Log).await(func() error { return r.Settle(wal.OS(), s.cfg.DataDir) }); err != nil {
 		return cli.DiskError(err, s.cfg.DataDir, "the restored cluster cannot be begun here; remove the cause, and start again")
 	}
 	source, _ := r.Plan.Source.Base.Config.Member(r.Plan.Source.ID)
-	s.log.Info("the restored cluster begins", "cluster", fmt.Sprintf("%x", r.Plan.Cluster[:]), "file_of", source.Name,
+	s.Log.Info("the restored cluster begins", "cluster", fmt.Sprintf("%x", r.Plan.Cluster[:]), "file_of", source.Name,
 		"revision", int64(r.Plan.Source.File.Revision), "raised_by", r.Plan.Raise, "own_revision", int64(r.Offer.File.Revision))
 	return nil
 }
@@ -63,7 +63,7 @@ func (s *start) regroup() error {
 	}
 	if s.restored.Begun {
 		if text := s.unadoptedWarning(); text != "" {
-			s.log.Warn(text)
+			s.Log.Warn(text)
 		}
 		return nil
 	}
@@ -80,7 +80,7 @@ func (s *start) regroup() error {
 			l.Close() // so that clients try another member
 		}
 	}
-	s.log.Info("this server was restored, and compares its file with those of the other members", "revision", int64(s.restored.Offer.File.Revision))
+	s.Log.Info("this server was restored, and compares its file with those of the other members", "revision", int64(s.restored.Offer.File.Revision))
 	if !s.cfg.Embedded {
 		_ = notifyReady() // the others may be started only after this one; announce reports an error
 	}
@@ -89,7 +89,7 @@ func (s *start) regroup() error {
 
 // checkRestored returns the error of a server whose restored data cannot be read.
 func (s *start) checkRestored() error {
-	s.log.Info("checking the restored data")
+	s.Log.Info("checking the restored data")
 	err := s.restored.Check(wal.OS(), s.cfg.DataDir)
 	if err == nil || errors.Is(err, wal.ErrLocked) { // regroup reports that
 		return nil
@@ -150,7 +150,7 @@ func (s *start) agree() error {
 			publish()
 		} else if since := time.Since(toldAt); since > regroupTellMin {
 			if text := obstacleText(&m, latest); text != "" && (text != told || since > regroupTellMax) {
-				s.log.Warn(text)
+				s.Log.Warn(text)
 				told, toldAt = text, time.Now()
 			}
 		}
@@ -186,10 +186,10 @@ func (s *start) keepAsking(ctx context.Context, other raft.Member, hearings chan
 
 // ask returns the report of a member. An earlier release refuses the question. It counts as serving,
 // since its restore made one member the only voter.
-func (m *member) ask(ctx context.Context, addr string, other raft.Member) (*restored.Report, error) {
+func (m *Member) ask(ctx context.Context, addr string, other raft.Member) (*restored.Report, error) {
 	ctx, cancel := context.WithTimeout(ctx, regroupAskMax)
 	defer cancel()
-	notice, err := transport.ReadNotice(ctx, m.cfg.peerKeys, m.self, addr, other.Name)
+	notice, err := transport.ReadNotice(ctx, m.cfg.peerKeys, m.Self, addr, other.Name)
 	if refused, ok := errors.AsType[*transport.RefusedError](err); ok && refused.Refusal == transport.RefusedReceiver {
 		return &restored.Report{Seat: restored.Seat{ID: other.ID}, Led: true}, nil
 	}
@@ -209,9 +209,9 @@ func encodeReport(r *restored.Report) []byte {
 }
 
 // notice returns the report of a running member.
-func (m *member) notice(h *host.Host) []byte {
+func (m *Member) notice(h *host.Host) []byte {
 	s := h.Status()
-	r := restored.Report{Seat: restored.Seat{ID: m.self, Disk: m.wal.Incarnation()}, Cluster: s.Cluster, Led: s.Leader != 0}
+	r := restored.Report{Seat: restored.Seat{ID: m.Self, Disk: m.wal.Incarnation()}, Cluster: s.Cluster, Led: s.Leader != 0}
 	if m.restored != nil {
 		r.State = &m.restored.State
 	}
@@ -222,11 +222,11 @@ func (m *member) notice(h *host.Host) []byte {
 }
 
 // awaitsRestored reports whether the store still lacks the data that a restored cluster has begun with.
-func (m *member) awaitsRestored() bool {
+func (m *Member) awaitsRestored() bool {
 	if m.restored == nil || m.hasRestored.Load() {
 		return false
 	}
-	if m.host.Status().Applied > m.restored.Plan.Source.Base.Index {
+	if m.Host.Status().Applied > m.restored.Plan.Source.Base.Index {
 		m.hasRestored.Store(true)
 	}
 	return !m.hasRestored.Load()
@@ -292,7 +292,7 @@ func absenceText(h hearing) string {
 }
 
 // unadoptedWarning returns what to do about restored data that the cluster lacks, or "".
-func (m *member) unadoptedWarning() string {
+func (m *Member) unadoptedWarning() string {
 	r := m.restored
 	if r == nil || !datadir.Exists(r.Unadopted(m.cfg.DataDir)) {
 		return ""

@@ -14,7 +14,7 @@ import (
 
 // checkImported refuses the first start of data from etcd or ZooKeeper if the command line names other
 // servers, and the restore named none. Each may have been restored alone, and would take writes alone.
-func (c *setup) checkImported(ctx context.Context, disk *raft.Restored) error {
+func (c *Setup) checkImported(ctx context.Context, disk *raft.Restored) error {
 	unstarted := disk.Hard.Term == repair.ImportBase.Term || disk.Hard.Term == successor.SuccessorTerm // the first start holds an election
 	if disk.Snapshot.Index != repair.ImportBase.Index || !unstarted {
 		return nil
@@ -33,7 +33,7 @@ func (c *setup) checkImported(ctx context.Context, disk *raft.Restored) error {
 
 // waitingHint returns the function that says what to do while a first start waits for others.
 // The restore of a98f0ad gave the data to one member, and made the others learners that wait for it.
-func (m *member) waitingHint(disk *raft.Restored) func(raft.Standing, string) string {
+func (m *Member) waitingHint(disk *raft.Restored) func(raft.Standing, string) string {
 	config, _ := survivor.Configuration(disk)
 	if disk.Hard != (raft.HardState{}) || len(config.Learners) == 0 { // founders have no learners
 		return m.foundingHint

@@ -64,12 +64,12 @@ func (s *Seat) wake() {
 }
 
 // seatOrigin is whoAmI for a server with a Seat.
-func (c *setup) seatOrigin(known bool) *origin {
-	return &origin{id: wal.Identity{Member: c.seat.ID, Name: c.Name, Token: c.ClusterToken}, known: known, initial: c.seat.Config.Clone(), cluster: c.seat.Cluster}
+func (c *Setup) seatOrigin(known bool) *Origin {
+	return &Origin{id: wal.Identity{Member: c.seat.ID, Name: c.Name, Token: c.ClusterToken}, known: known, initial: c.seat.Config.Clone(), cluster: c.seat.Cluster}
 }
 
 // LeaseMax returns the longest TTL that this server grants, or 0 for no limit. A cluster that begins again waits for no longer.
-func (n *node) LeaseMax() time.Duration {
+func (n *Node) LeaseMax() time.Duration {
 	if n.m.cfg.seat == nil {
 		return 0
 	}
@@ -78,7 +78,7 @@ func (n *node) LeaseMax() time.Duration {
 
 // Seated is the server of a Seat.
 type Seated struct {
-	m       *member
+	m       *Member
 	machine *service.Machine
 }
 
@@ -88,21 +88,21 @@ func TakeSeat(ctx context.Context, settings *config.Config, seat Seat, log *slog
 	own.DataDir, own.AdvertisePeer, own.AdvertiseClient = seat.Dir, seat.Addr, seat.Addr
 	own.InitialCluster, own.Peers, own.Join, own.Seeds = "", nil, "", nil
 	own.Found = seat.Cluster == raft.ClusterID{} && len(seat.Config.Voters) == 1
-	cfg := newSetup(&own)
+	cfg := NewSetup(&own)
 	seat.fenced = new(atomic.Bool)
 	cfg.seat, seat.opens = &seat, time.Now().Add(time.Duration(seat.Wait)*time.Millisecond)
-	m, err := startMember(ctx, cfg, Lower(log, isRoutine))
+	m, err := StartMember(ctx, cfg, Lower(log, isRoutine))
 	if err != nil {
 		return nil, err
 	}
 	s := &Seated{m: m}
-	m.host.View(func(sm host.StateMachine) { s.machine = sm.(*service.Machine) })
+	m.Host.View(func(sm host.StateMachine) { s.machine = sm.(*service.Machine) })
 	return s, nil
 }
 
 // State returns the state of the member. It does not wait for the state machine.
 func (s *Seated) State() diskless.Local {
-	status := s.m.host.Status()
+	status := s.m.Host.Status()
 	l := diskless.Local{Status: status.Status, At: status.At, Applied: status.Applied}
 	select {
 	case <-s.m.opened:
@@ -115,12 +115,12 @@ func (s *Seated) State() diskless.Local {
 }
 
 // LacksRoom reports whether the member has paused, since the store is too large for its memory or disk.
-func (s *Seated) LacksRoom() bool { return s.m.host.Brief().NoRoom }
+func (s *Seated) LacksRoom() bool { return s.m.Host.Brief().NoRoom }
 
 // Lag returns why work waits at this voter while others do better, or "". A learner may take its time to catch up.
 func (s *Seated) Lag(name string) string {
-	if brief := s.m.host.Brief(); brief.Relieved && !brief.Learner && !brief.Joining {
-		if v := s.m.host.Status().Verdict; v.Relieved {
+	if brief := s.m.Host.Brief(); brief.Relieved && !brief.Learner && !brief.Joining {
+		if v := s.m.Host.Status().Verdict; v.Relieved {
 			return v.Own.Text(name)
 		}
 	}
@@ -129,18 +129,18 @@ func (s *Seated) Lag(name string) string {
 
 // Change changes the members, if this one leads in a term. 0 stands for any.
 func (s *Seated) Change(ctx context.Context, term raft.Term, changes []raft.Change) error {
-	_, err := s.m.host.ChangeInTerm(ctx, term, changes)
+	_, err := s.m.Host.ChangeInTerm(ctx, term, changes)
 	return err
 }
 
 // Done returns a channel that is closed when the member has stopped.
-func (s *Seated) Done() <-chan struct{} { return s.m.host.Done() }
+func (s *Seated) Done() <-chan struct{} { return s.m.Host.Done() }
 
 // Stop ends the member at once, and then its server. It returns an error if the member had failed. A removal is no failure.
 func (s *Seated) Stop() error {
 	ctx, cancel := context.WithTimeout(context.Background(), seatDrainMax)
 	defer cancel()
-	_ = s.m.host.Stop(ctx) // close returns its error
+	_ = s.m.Host.Stop(ctx) // close returns its error
 	s.m.endTasks()
 	err := s.m.close(ctx)
 	if errors.Is(err, host.ErrRemoved) || errors.Is(err, host.ErrNotMember) {

@@ -13,7 +13,7 @@ import (
 var errRecorded = service.RefusedError("the candidates choose their voters themselves; start or stop candidates instead")
 
 // pairPatience lets the leader of two replicas outlast any pause that a term can. An election after it would take too long.
-func (c *setup) pairPatience() raft.Duration {
+func (c *Setup) pairPatience() raft.Duration {
 	if c.seat == nil {
 		return 0
 	}
@@ -21,7 +21,7 @@ func (c *setup) pairPatience() raft.Duration {
 }
 
 // Change is the change of members that a client asks for.
-func (n *node) Change(ctx context.Context, changes []raft.Change) (raft.Index, error) {
+func (n *Node) Change(ctx context.Context, changes []raft.Change) (raft.Index, error) {
 	if n.m.cfg.seat != nil {
 		return 0, errRecorded
 	}
@@ -29,7 +29,7 @@ func (n *node) Change(ctx context.Context, changes []raft.Change) (raft.Index, e
 }
 
 // RecordTTL returns nil, or the function that must succeed before a lease is granted.
-func (n *node) RecordTTL() func(context.Context, time.Duration) error {
+func (n *Node) RecordTTL() func(context.Context, time.Duration) error {
 	if n.m.cfg.seat == nil {
 		return nil
 	}
@@ -39,8 +39,8 @@ func (n *node) RecordTTL() func(context.Context, time.Duration) error {
 // Confirm returns the term in which this member leads, once a majority has answered it. It returns 0 if that fails.
 // The caller must check that the term is still the same.
 func (s *Seated) Confirm(ctx context.Context) raft.Term {
-	status := s.m.host.Status()
-	if status.Role != raft.Leader || s.m.host.Read(ctx, func(host.StateMachine) {}) != nil {
+	status := s.m.Host.Status()
+	if status.Role != raft.Leader || s.m.Host.Read(ctx, func(host.StateMachine) {}) != nil {
 		return 0
 	}
 	return status.Term
@@ -49,7 +49,7 @@ func (s *Seated) Confirm(ctx context.Context) raft.Term {
 // Idle reports whether a member that has stopped had applied its whole log, and had no client lease left.
 // One that has just seceded may not know how much of that is committed.
 func (s *Seated) Idle() (idle bool) {
-	status := s.m.host.Status()
-	s.m.host.View(func(sm host.StateMachine) { idle = service.StoreOf(sm).LeaseCount() == 0 })
+	status := s.m.Host.Status()
+	s.m.Host.View(func(sm host.StateMachine) { idle = service.StoreOf(sm).LeaseCount() == 0 })
 	return idle && status.Applied >= status.LastIndex
 }

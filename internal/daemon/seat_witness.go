@@ -30,11 +30,11 @@ func (s *Seat) covered() bool { return s == nil || s.Witness.Covers() }
 
 // awaitCover returns once the server may serve. Every write, renewal and linearizable read passes here.
 // A client counts a promise from before its request, so the cover may end while that is under way.
-func (n *node) awaitCover(ctx context.Context) error {
+func (n *Node) awaitCover(ctx context.Context) error {
 	for !n.m.cfg.seat.covered() {
 		select {
 		case <-time.After(coverCheckEvery):
-		case <-n.m.host.Done():
+		case <-n.m.Host.Done():
 			return host.ErrStopped
 		case <-ctx.Done():
 			return fmt.Errorf("%w: the cluster does not hold its witness: %w", host.ErrNoLeader, ctx.Err())
@@ -44,7 +44,7 @@ func (n *node) awaitCover(ctx context.Context) error {
 }
 
 // Read is that of the host, once there is cover.
-func (n *node) Read(ctx context.Context, f func(host.StateMachine)) error {
+func (n *Node) Read(ctx context.Context, f func(host.StateMachine)) error {
 	if err := n.awaitCover(ctx); err != nil {
 		return err
 	}
@@ -52,7 +52,7 @@ func (n *node) Read(ctx context.Context, f func(host.StateMachine)) error {
 }
 
 // ReadNoted is that of the host, once there is cover.
-func (n *node) ReadNoted(ctx context.Context, note string, f func(host.StateMachine, string)) error {
+func (n *Node) ReadNoted(ctx context.Context, note string, f func(host.StateMachine, string)) error {
 	if err := n.awaitCover(ctx); err != nil {
 		return err
 	}
@@ -60,7 +60,7 @@ func (n *node) ReadNoted(ctx context.Context, note string, f func(host.StateMach
 }
 
 // Witness returns the state of the witness for the status, or nil.
-func (n *node) Witness() *api.WitnessReport {
+func (n *Node) Witness() *api.WitnessReport {
 	if s := n.m.cfg.seat; s != nil {
 		return s.Witness.Report()
 	}
@@ -93,11 +93,11 @@ func isForwarded(m raft.Message) bool {
 // FillsDisk reports whether the member's disk is full, and its reserve does not make up for that.
 func (s *Seated) FillsDisk() bool {
 	free, total := s.m.cfg.Platform.Space(s.m.cfg.DataDir)
-	return total != 0 && free < seatFreeMin && capacity.Hinders(s.m.self, s.m.host.Status().Rooms)
+	return total != 0 && free < seatFreeMin && capacity.Hinders(s.m.Self, s.m.Host.Status().Rooms)
 }
 
 // Fence sets whether the member drops all messages that arrive from now on.
 func (s *Seated) Fence(on bool) { s.m.cfg.seat.fenced.Store(on) }
 
 // Secede makes the member the only one. It does not wait.
-func (s *Seated) Secede() { s.m.host.Secede() }
+func (s *Seated) Secede() { s.m.Host.Secede() }

@@ -22,7 +22,7 @@ func Serve(ctx context.Context, settings *config.Config, log *slog.Logger, logs 
 	signal.Notify(signals, syscall.SIGTERM, os.Interrupt)
 	defer signal.Stop(signals)
 	settings.LogNotes(log)
-	cfg := newSetup(settings)
+	cfg := NewSetup(settings)
 	cfg.realtime = realtime()
 	cfg.chooseTiming()
 	if cfg.CPUProfiles != "" {
@@ -36,11 +36,11 @@ func Serve(ctx context.Context, settings *config.Config, log *slog.Logger, logs 
 // Run is Serve for a server that shares its process. It takes no signals, and leaves the priority as it is.
 func Run(ctx context.Context, settings *config.Config, log *slog.Logger) error {
 	settings.LogNotes(log)
-	return serve(ctx, newSetup(settings), log, io.Discard, nil)
+	return serve(ctx, NewSetup(settings), log, io.Discard, nil)
 }
 
 // serve starts the server again after host.ErrSpoiled. signals may be nil.
-func serve(ctx context.Context, cfg *setup, log *slog.Logger, logs io.Writer, signals chan os.Signal) error {
+func serve(ctx context.Context, cfg *Setup, log *slog.Logger, logs io.Writer, signals chan os.Signal) error {
 	for {
 		if err := serveOnce(ctx, cfg, log, logs, signals); !errors.Is(err, host.ErrSpoiled) {
 			return err
@@ -50,7 +50,7 @@ func serve(ctx context.Context, cfg *setup, log *slog.Logger, logs io.Writer, si
 }
 
 // welcome returns what to do after a cluster was founded.
-func (c *setup) welcome() string {
+func (c *Setup) welcome() string {
 	keys := ""
 	if c.TLS != "" {
 		keys = " " + cli.FlagText("tls", c.TLS)
@@ -67,12 +67,12 @@ Meanwhile, in another terminal:
 	return text + "\n"
 }
 
-func serveOnce(ctx context.Context, cfg *setup, log *slog.Logger, logs io.Writer, signals chan os.Signal) error {
+func serveOnce(ctx context.Context, cfg *Setup, log *slog.Logger, logs io.Writer, signals chan os.Signal) error {
 	starting, started := ctx, func() {}
 	if signals != nil {
 		starting, started = signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt)
 	}
-	s, err := startMember(starting, cfg, log)
+	s, err := StartMember(starting, cfg, log)
 	interrupted := starting.Err() != nil
 	started()
 	switch {
@@ -90,19 +90,19 @@ func serveOnce(ctx context.Context, cfg *setup, log *slog.Logger, logs io.Writer
 	asked := true
 	select {
 	case sig := <-signals:
-		s.log.Info("leaving", "signal", sig.String())
+		s.Log.Info("leaving", "signal", sig.String())
 	case <-ctx.Done():
-	case <-s.host.Done():
+	case <-s.Host.Done():
 		asked = false
-	case err := <-s.served:
-		s.served <- err
+	case err := <-s.Served:
+		s.Served <- err
 	}
 	ended := make(chan error, 1)
-	go func() { ended <- s.leave() }()
+	go func() { ended <- s.Leave() }()
 	select {
 	case err = <-ended:
 	case sig := <-signals:
-		s.log.Warn("leaving at once", "signal", sig.String())
+		s.Log.Warn("leaving at once", "signal", sig.String())
 		return &cli.Error{Code: cli.Failed}
 	}
 	if errors.Is(err, host.ErrSpoiled) && !asked {

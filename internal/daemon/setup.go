@@ -10,9 +10,9 @@ import (
 	"veche/internal/sys/secure"
 )
 
-// A setup is what a server runs with: its configuration, which it only reads, and what it learns
+// A Setup is what a server runs with: its configuration, which it only reads, and what it learns
 // at its start. Each field that hides a setting begins with the value of that setting.
-type setup struct {
+type Setup struct {
 	*config.Config
 
 	Name          string        // the data directory has the last word
@@ -23,14 +23,14 @@ type setup struct {
 
 	MaxLogBytes, SnapshotBytes, ValuesInMemory cli.ByteSize // within the memory of the process
 
-	decision founding.Decision // of decideFounding
+	Decision founding.Decision // of decideFounding
 
 	clusterDiscards bool // this server has joined a cluster that discards history without a setting
 
 	AutoTiming bool
 	realtime   bool // this process has real-time priority
 
-	placed *origin // of the next start, if a cluster has just added this voter; may be nil
+	Placed *Origin // of the next start, if a cluster has just added this voter; may be nil
 	spent  string  // a folder with files that were set aside, which the next start deletes
 	listed *listedProcess
 
@@ -39,9 +39,9 @@ type setup struct {
 	clientKeys, peerKeys *secure.Keys // from files or from --tls; nil without TLS
 }
 
-// newSetup returns the setup of a server that has learned nothing yet.
-func newSetup(c *config.Config) *setup {
-	s := &setup{
+// NewSetup returns the setup of a server that has learned nothing yet.
+func NewSetup(c *config.Config) *Setup {
+	s := &Setup{
 		Config: c, Name: c.Name, Found: c.Found, AdvertisePeer: c.AdvertisePeer, Peers: c.Peers, Seeds: c.Seeds,
 		MaxLogBytes: c.MaxLogBytes, SnapshotBytes: c.SnapshotBytes, ValuesInMemory: c.ValuesInMemory, AutoTiming: c.AutoTiming,
 		listed: &listedProcess{began: time.Now(), dialers: map[string]time.Time{}},
@@ -55,7 +55,7 @@ func newSetup(c *config.Config) *setup {
 // chooseTiming turns automatic timing on if this process has real-time priority and no timing
 // was set: then the network alone determines how short the election timeout can be. Lease reads
 // keep it off, since short leases lapse easily.
-func (c *setup) chooseTiming() {
+func (c *Setup) chooseTiming() {
 	set := c.Given["election-timeout"] || c.Given["heartbeat"] || c.Given["auto-timing"]
 	c.AutoTiming = c.AutoTiming || c.realtime && !set && !c.LeaseReads
 }

@@ -15,7 +15,7 @@ import (
 )
 
 // configure returns the setup of a new server with these settings.
-func configure(t *testing.T, args []string, vars map[string]string, file string) (*setup, error) {
+func configure(t *testing.T, args []string, vars map[string]string, file string) (*Setup, error) {
 	t.Helper()
 	if file != "" {
 		args = append(args, "--config", filepath.Join(t.TempDir(), "veche.yaml"))
@@ -25,17 +25,17 @@ func configure(t *testing.T, args []string, vars map[string]string, file string)
 	}
 	c, err := readSetup(&config.Config{}, args, vars)
 	if err == nil {
-		_, err = c.whoAmI(t.Context(), func(context.Context) (*origin, error) { return &origin{}, nil })
+		_, err = c.whoAmI(t.Context(), func(context.Context) (*Origin, error) { return &Origin{}, nil })
 	}
 	return c, err
 }
 
 // readSetup reads settings into c, and returns their setup.
-func readSetup(c *config.Config, args []string, vars map[string]string) (*setup, error) {
+func readSetup(c *config.Config, args []string, vars map[string]string) (*Setup, error) {
 	fs := pflag.NewFlagSet("serve", pflag.ContinueOnError)
 	c.Flags(fs)
 	err := c.Read(fs, args, func(k string) (string, bool) { return vars[k], vars[k] != "" })
-	return newSetup(c), err
+	return NewSetup(c), err
 }
 
 // Goal: a founder that its list does not describe is refused in one sentence.
@@ -55,7 +55,7 @@ func TestConfig_LeaseReads(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if r := c.raft(&origin{}, &raft.Restored{}); !r.LeaseReads || r.NoFastDetection || r.MaxDrift != 1000 {
+	if r := c.raft(&Origin{}, &raft.Restored{}); !r.LeaseReads || r.NoFastDetection || r.MaxDrift != 1000 {
 		t.Fatalf("the core is told %+v", r)
 	}
 	if c, err = configure(t, []string{"--name", "n1", "--priority", "0"}, nil, ""); err != nil || c.Priority.Pointer() == nil {
@@ -92,7 +92,7 @@ func TestConfig_RealtimeChoosesTheTiming(t *testing.T) {
 
 func TestEmbedded_LimitsTheGrowthOfTheTimeout(t *testing.T) {
 	for limit, want := range map[time.Duration]raft.Duration{0: raft.DefaultTimeoutLimit, time.Second: raft.Second, time.Hour: raft.DefaultTimeoutLimit} {
-		if got := newSetup(&config.Config{TimeoutLimit: limit}).timeoutLimit(); got != want {
+		if got := NewSetup(&config.Config{TimeoutLimit: limit}).timeoutLimit(); got != want {
 			t.Errorf("with the limit %v it grows up to %v", limit, time.Duration(got))
 		}
 	}

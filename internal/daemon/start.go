@@ -30,13 +30,13 @@ import (
 
 // A start is a member that is starting, with what each step leaves for the later ones.
 type start struct {
-	*member
+	*Member
 	ctx  context.Context // ends the start; after openKeys, it has what the requests of a newcomer need
 	open closers
 
 	before     *predecessor
 	listeners  listeners
-	origin     *origin
+	origin     *Origin
 	shares     fileShares
 	limit      memory.Limit
 	progress   datadir.Progress
@@ -50,17 +50,17 @@ type start struct {
 	peers      *peerMetrics
 	imported   bool // it has restored etcdutl's files, which has carried out --force-new-cluster too
 	ready      bool // the log is replayed, and the member is not to stop
-	node       *node
+	node       *Node
 }
 
-// startMember opens the ports and the data directory and starts all parts of a server. The
+// StartMember opens the ports and the data directory and starts all parts of a server. The
 // error is a sentence about what to change; then nothing is left open.
-func startMember(ctx context.Context, cfg *setup, log *slog.Logger) (*member, error) {
-	m := &member{cfg: cfg, log: log, served: make(chan error, 1), reconfigured: make(chan struct{}, 1), announced: io.NopCloser(nil)}
+func StartMember(ctx context.Context, cfg *Setup, log *slog.Logger) (*Member, error) {
+	m := &Member{cfg: cfg, Log: log, Served: make(chan error, 1), reconfigured: make(chan struct{}, 1), announced: io.NopCloser(nil)}
 	m.listed.met, m.listed.surveyed = make(chan struct{}, 1), make(chan struct{})
 	m.listed.foreign = make(chan string, 1)
 	m.tunnels, m.endTunnels = context.WithCancel(context.Background())
-	s := &start{member: m, ctx: cfg.Platform.Context(ctx), progress: logProgress(log), journal: server.NewJournal(), peers: new(peerMetrics)}
+	s := &start{Member: m, ctx: cfg.Platform.Context(ctx), progress: logProgress(log), journal: server.NewJournal(), peers: new(peerMetrics)}
 	for _, step := range []func() error{
 		s.settleRestore,
 		s.refuseEtcdData,
@@ -83,14 +83,14 @@ func startMember(ctx context.Context, cfg *setup, log *slog.Logger) (*member, er
 	} {
 		if err := step(); err != nil {
 			if s.open.closeAll(); errors.Is(err, errBegun) {
-				return startMember(ctx, cfg, log)
+				return StartMember(ctx, cfg, log)
 			}
 			return nil, err
 		}
 	}
 	s.startTasks()
 	s.announce() // first, so that whoever has had an answer also finds the announcements
-	go func() { m.served <- m.server.Serve() }()
+	go func() { m.Served <- m.Server.Serve() }()
 	return m, nil
 }
 
@@ -102,11 +102,11 @@ func (s *start) refuseEtcdData() error {
 	if s.cfg.etcdRestored() != nil {
 		return nil
 	}
-	return datadir.RefuseEtcdData(s.cfg.DataDir, s.cfg.Name, s.cfg.EtcdWALDir, s.cfg.mode().Joins())
+	return datadir.RefuseEtcdData(s.cfg.DataDir, s.cfg.Name, s.cfg.EtcdWALDir, s.cfg.Mode().Joins())
 }
 
 func (s *start) openPorts() (err error) {
-	s.before = s.cfg.predecessor(s.ctx, s.log)
+	s.before = s.cfg.predecessor(s.ctx, s.Log)
 	if s.cfg.seat != nil {
 		s.listeners = s.cfg.seat.listeners()
 		return nil
@@ -122,7 +122,7 @@ func (s *start) prepareDataDir() error {
 			"To start without the backup, remove the file %s", s.cfg.DataDir, mark)
 	}
 	if !s.imported {
-		if err := s.cfg.forceNewCluster(s.ctx, s.log); err != nil {
+		if err := s.cfg.forceNewCluster(s.ctx, s.Log); err != nil {
 			return err
 		}
 	}
@@ -130,7 +130,7 @@ func (s *start) prepareDataDir() error {
 	if err != nil {
 		return err
 	}
-	datadir.CloseToOthers(s.cfg.DataDir, s.log)
+	datadir.CloseToOthers(s.cfg.DataDir, s.Log)
 	if datadir.Unfinished(s.cfg.DataDir) {
 		return cli.Usagef("the data directory %s is not complete, since the command that makes it was interrupted; run that again, or move the directory away", s.cfg.DataDir)
 	}
@@ -138,33 +138,33 @@ func (s *start) prepareDataDir() error {
 }
 
 func (s *start) openKeys() (err error) {
-	if s.ctx, err = s.cfg.openKeys(s.ctx, s.log); err != nil {
+	if s.ctx, err = s.cfg.openKeys(s.ctx, s.Log); err != nil {
 		return err
 	}
-	s.asking = context.WithoutCancel(s.ctx)
+	s.Asking = context.WithoutCancel(s.ctx)
 	ports := s.listeners // a copy, so that dial does not keep s
-	if s.dial, s.dialHTTP = ports.dialInside, ports.dialInside; s.cfg.OwnKeys() {
-		s.dial, s.dialHTTP = s.cfg.clientKeys.Dialer(s.dial, "h2"), s.cfg.clientKeys.Dialer(s.dial, "http/1.1")
+	if s.DialGRPC, s.DialHTTP = ports.dialInside, ports.dialInside; s.cfg.OwnKeys() {
+		s.DialGRPC, s.DialHTTP = s.cfg.clientKeys.Dialer(s.DialGRPC, "h2"), s.cfg.clientKeys.Dialer(s.DialGRPC, "http/1.1")
 	}
 	return nil
 }
 
 // identify finds out which member this server is, and joins a cluster if that is needed.
 func (s *start) identify() (err error) {
-	s.origin, err = s.cfg.whoAmI(s.ctx, func(ctx context.Context) (*origin, error) { return s.cfg.join(ctx, s.log) })
+	s.origin, err = s.cfg.whoAmI(s.ctx, func(ctx context.Context) (*Origin, error) { return s.cfg.join(ctx, s.Log) })
 	if err != nil {
 		return err
 	}
-	s.self, s.hadValues = s.origin.id.Member, datadir.Exists(s.cfg.DataDir, datadir.ValuesName)
+	s.Self, s.hadValues = s.origin.id.Member, datadir.Exists(s.cfg.DataDir, datadir.ValuesName)
 	return nil
 }
 
 // divideResources divides the open files and the memory of the process.
 func (s *start) divideResources() (err error) {
-	if s.shares, err = filesForAll(s.log, s.cfg.Embedded); err != nil {
+	if s.shares, err = filesForAll(s.Log, s.cfg.Embedded); err != nil {
 		return err
 	}
-	s.limit = s.cfg.limitMemory(s.log)
+	s.limit = s.cfg.limitMemory(s.Log)
 	s.ballast = newBallast(s.limit.Bytes, s.cfg.Ballast)
 	return nil
 }
@@ -179,7 +179,7 @@ func (s *start) openLog() error {
 		s.wal, err = s.cfg.openLog(s.fs, s.origin, wal.Options{
 			SegmentBytes: sizes.Segment, Random: datadir.Random64, Boot: datadir.BootNow(), Salvage: true, Clock: sinceNow(),
 			Loaded: loadLog(s.limit, s.cfg.DataDir), Disposable: s.cfg.seat != nil,
-		}, s.log)
+		}, s.Log)
 		return err
 	})
 	switch {
@@ -191,11 +191,11 @@ func (s *start) openLog() error {
 	s.open.add(s.wal)
 	s.wal.Protect(datadir.RestoredName)
 	s.volume.reserve.Keep(max(s.volume.reserve.Size(), sizes.Reserve))
-	if err := s.cfg.rejoin(s.ctx, s.origin, s.wal, s.log); err != nil {
+	if err := s.cfg.rejoin(s.ctx, s.origin, s.wal, s.Log); err != nil {
 		return err
 	}
 	if err := s.wal.Salvaged(); err != nil {
-		s.log.Error("the disk has lost confirmed entries; this server does not count towards a majority until it has fetched them from the others", "err", err)
+		s.Log.Error("the disk has lost confirmed entries; this server does not count towards a majority until it has fetched them from the others", "err", err)
 	}
 	s.disk = s.wal.Restored(datadir.Group)
 	s.known, _ = survivor.Configuration(&s.disk)
@@ -216,9 +216,9 @@ func (s *start) decideFounding() error {
 	if err := s.cfg.checkImported(s.ctx, &s.disk); err != nil {
 		return err
 	}
-	repair.Audit(s.disk.Entries, s.log)
+	repair.Audit(s.disk.Entries, s.Log)
 	s.made, s.removed = !s.origin.known, s.disk.Hard.Standing == raft.Removed
-	return cmp.Or(s.cfg.decideFounding(s.origin, &s.disk, s.own(), s.log), s.cfg.recordForce())
+	return cmp.Or(s.cfg.decideFounding(s.origin, &s.disk, s.own(), s.Log), s.cfg.recordForce())
 }
 
 // startHost loads the snapshot, connects to the peers and replays the log.
@@ -229,12 +229,12 @@ func (s *start) startHost() (err error) {
 	machine.CountAfter(s.last)
 	service.UseClock(machine, s.cfg.Platform.Clock)
 	service.KeepOnDisk(machine, s.values.Disk)
-	s.quota = s.cfg.limitDisk(machine, s.volume, s.log)
+	s.quota = s.cfg.limitDisk(machine, s.volume, s.Log)
 	s.fs.ReportTo(s.progress.Of(s.ctx, "loading the snapshot"))
-	s.guard = s.newGuard(s.origin, machine)
-	s.open.add(s.guard)
-	m, journal := s.member, s.journal // the host must not keep s, which has the whole log
-	s.host, err = host.Start(host.Config{
+	s.Guard = s.newGuard(s.origin, machine)
+	s.open.add(s.Guard)
+	m, journal := s.Member, s.journal // the host must not keep s, which has the whole log
+	s.Host, err = host.Start(host.Config{
 		Raft:             s.raftConfig,
 		SnapshotBytesMin: int(s.cfg.SnapshotBytes),
 		SnapshotBytes:    int(max(s.cfg.SnapshotBytes, s.cfg.MaxLogBytes/8*3)), // below half, up to which a fetching member finds its entries
@@ -243,7 +243,7 @@ func (s *start) startHost() (err error) {
 		Network:          s.connectPeers(s.origin, &s.disk, s.raftConfig.PeerAddr, s.listeners, transport.Limits{Accepted: s.shares.peers}, s.peers),
 		WorkInReceive:    true,
 		StateMachine:     machine,
-		Logger:           s.log,
+		Logger:           s.Log,
 		Clock:            s.cfg.Platform.Clock,
 		Reached:          s.cfg.Platform.Applied,
 		FoundingHint:     m.waitingHint(&s.disk),
@@ -261,9 +261,9 @@ func (s *start) startHost() (err error) {
 	} else if err != nil {
 		return cli.Failf("%v", err)
 	}
-	go s.values.stopAtError(s.host)
+	go s.values.stopAtError(s.Host)
 	if s.cfg.Platform.Memory == 0 {
-		go s.values.saveMemory(s.host, machine)
+		go s.values.saveMemory(s.Host, machine)
 	}
 	s.wal.Release() // what it held at start lives in the core now
 	s.awaitFounding(s.ctx)
@@ -275,10 +275,10 @@ func (s *start) startHost() (err error) {
 func (s *start) startServer() (err error) {
 	s.node = s.newNode()
 	s.opened = s.node.opened
-	s.server, err = server.New(server.Config{
+	s.Server, err = server.New(server.Config{
 		Node: s.node,
-		Self: s.self, Name: s.cfg.Name, Client: s.listeners.client, HTTP: s.listeners.http, ProbesOnly: s.cfg.ProbesOnly(), Keys: s.cfg.clientKeys,
-		Peer: s.listeners.requests, PeerKeys: s.cfg.peerKeys, DialPeer: s.guard.Dial, PermitPeer: s.guard.Permit, NoLifeLanes: !s.cfg.LifeLanes,
+		Self: s.Self, Name: s.cfg.Name, Client: s.listeners.client, HTTP: s.listeners.http, ProbesOnly: s.cfg.ProbesOnly(), Keys: s.cfg.clientKeys,
+		Peer: s.listeners.requests, PeerKeys: s.cfg.peerKeys, DialPeer: s.Guard.Dial, PermitPeer: s.Guard.Permit, NoLifeLanes: !s.cfg.LifeLanes,
 		ClientConns: s.shares.clients, HTTPConns: s.shares.http, RequestBytes: int(s.cfg.RequestBytes), Memory: s.cfg.Platform.Memory,
 		HostNames: s.cfg.hostNames(), Origins: config.SplitNames(s.cfg.Origins),
 		Journal:     s.journal,
@@ -289,12 +289,12 @@ func (s *start) startServer() (err error) {
 		Logins: s.cfg.Users.Logins(), ZooKeeper: s.cfg.ZooKeeper.For(s.listeners.zooKeeper, s.listeners.shown),
 		ConnStreams: s.cfg.Streams.PerConn, PingMin: s.cfg.Streams.PingMin, PingEvery: s.cfg.Streams.PingEvery, PingWait: s.cfg.Streams.PingWait,
 		Version:    s.cfg.Version,
-		Log:        s.log,
-		Collectors: append([]prometheus.Collector{s.peers, diskMetrics{s.wal}, memoryMetrics{s.limit, s.host}, s.volume.metrics()}, s.cfg.Collectors...),
+		Log:        s.Log,
+		Collectors: append([]prometheus.Collector{s.peers, diskMetrics{s.wal}, memoryMetrics{s.limit, s.Host}, s.volume.metrics()}, s.cfg.Collectors...),
 	})
 	if err != nil {
 		s.values.engine.Abandon()
-		_ = s.host.Stop(context.Background())
+		_ = s.Host.Stop(context.Background())
 		return cli.Failf("%v", err)
 	}
 	return nil
@@ -302,23 +302,23 @@ func (s *start) startServer() (err error) {
 
 // startTasks starts the work that goes on until the member leaves.
 func (s *start) startTasks() {
-	m, cfg, o, node, limit, log := s.member, s.cfg, s.origin, s.node, s.limit, s.log // they must not keep s
+	m, cfg, o, node, limit, log := s.Member, s.cfg, s.origin, s.node, s.limit, s.Log // they must not keep s
 	var settling context.Context
 	settling, m.unsettle = context.WithCancel(cfg.Platform.Context(context.Background()))
 	if cfg.seat == nil {
 		m.settled.Go(func() { m.settle(settling, cfg, o) })
 	}
-	if cfg.mode().Opens() {
+	if cfg.Mode().Opens() {
 		m.settled.Go(func() { node.open(settling) })
 	}
 	m.settled.Go(func() { m.noteReady(settling) })
-	m.settled.Go(func() { node.age.keep(settling, m.host) })
+	m.settled.Go(func() { node.age.keep(settling, m.Host) })
 	m.settled.Go(func() { m.watchRestored(settling) })
 	m.settled.Go(func() { m.keepFilesFitting(settling) })
 	if cfg.isListed() {
 		m.settled.Go(func() { node.followList(settling) })
 	}
-	if cfg.isListed() && cfg.mode().Lone() {
+	if cfg.isListed() && cfg.Mode().Lone() {
 		m.settled.Go(func() { m.judgeDialers(settling) })
 	}
 	if cfg.servesClientsAtPeerPort() {
@@ -335,21 +335,21 @@ func (s *start) announce() {
 	if s.cfg.AdvertiseClient != "" && s.cfg.seat == nil && s.cfg.Platform.Network == nil {
 		s.announced = cli.Announce(endpoint.First(s.cfg.AdvertiseClient))
 	}
-	if !s.ready || s.host.Err() != nil {
+	if !s.ready || s.Host.Err() != nil {
 		return // the caller finds the signal or the stopped host, and leaves
 	}
-	s.log.Info("serving", "node", s.cfg.Name, "id", fmt.Sprintf("%x", uint64(s.self)),
+	s.Log.Info("serving", "node", s.cfg.Name, "id", fmt.Sprintf("%x", uint64(s.Self)),
 		"client", s.listeners.addrOf("listen-client"), "peer", s.listeners.addrOf("listen-peer"),
 		"http", s.listeners.addrOf("listen-http"), "data", s.cfg.DataDir, "boot", uint64(s.wal.Boot()),
 		"realtime", s.cfg.realtime)
 	if s.listeners.zooKeeper != nil {
-		s.log.Info("serving ZooKeeper's clients", "address", s.listeners.addrOf("listen-zookeeper"), "tls", s.listeners.addrOf("listen-zookeeper-tls"))
+		s.Log.Info("serving ZooKeeper's clients", "address", s.listeners.addrOf("listen-zookeeper"), "tls", s.listeners.addrOf("listen-zookeeper-tls"))
 	}
 	if s.cfg.Embedded || s.cfg.Platform.Network != nil {
 		return // systemd waits for the program around it
 	}
 	if err := notifyReady(); err != nil {
-		s.log.Warn("systemd cannot be told that this server is ready", "err", err)
+		s.Log.Warn("systemd cannot be told that this server is ready", "err", err)
 	}
 }
 

@@ -33,7 +33,7 @@ func TestServe_AnotherPortForHTTP(t *testing.T) {
 		taken, err := on.Listen("127.0.0.1:0")
 		testenv.Check(t, err)
 		defer taken.Close()
-		cfg := newSetup(&config.Config{Platform: platform.Platform{Network: on}, ListenClient: "127.0.0.1:0", ListenPeer: "127.0.0.1:0", ListenHTTP: taken.Addr().String()})
+		cfg := NewSetup(&config.Config{Platform: platform.Platform{Network: on}, ListenClient: "127.0.0.1:0", ListenPeer: "127.0.0.1:0", ListenHTTP: taken.Addr().String()})
 		var open closers
 		defer open.closeAll()
 		if l, err := cfg.listen(&open, &predecessor{}); err != nil || l.http.Addr().String() == cfg.ListenHTTP {
@@ -56,7 +56,7 @@ func TestListen_AtTheListedPort(t *testing.T) {
 		testenv.Check(t, err)
 		listens := func(want string, others ...config.Peer) {
 			t.Helper()
-			c := newSetup(&config.Config{Platform: platform.Platform{Network: on}, Name: "n1", ListenClient: "127.0.0.1:0", ListenPeer: usual, Peers: append(others, config.Peer{Name: "n1", Addr: listed})})
+			c := NewSetup(&config.Config{Platform: platform.Platform{Network: on}, Name: "n1", ListenClient: "127.0.0.1:0", ListenPeer: usual, Peers: append(others, config.Peer{Name: "n1", Addr: listed})})
 			var open closers
 			defer open.closeAll()
 			if l, err := c.listen(&open, &predecessor{}); err != nil || l.addrOf("listen-peer") != want {
@@ -74,8 +74,8 @@ func TestListen_AtTheListedPort(t *testing.T) {
 func TestDiscardNew_KeepsEarlierValues(t *testing.T) {
 	for _, earlier := range []bool{true, false} {
 		dir := t.TempDir()
-		cfg := newSetup(&config.Config{DataDir: dir, Name: "n1", Peers: []config.Peer{{Name: "n1", Addr: "127.0.0.1:1"}}})
-		s := &start{ctx: t.Context(), member: &member{cfg: cfg, log: slog.New(slog.DiscardHandler), made: true}}
+		cfg := NewSetup(&config.Config{DataDir: dir, Name: "n1", Peers: []config.Peer{{Name: "n1", Addr: "127.0.0.1:1"}}})
+		s := &start{ctx: t.Context(), Member: &Member{cfg: cfg, Log: slog.New(slog.DiscardHandler), made: true}}
 		steps := []func() error{s.identify, func() error { return os.Mkdir(filepath.Join(dir, datadir.ValuesName), 0o700) }}
 		if earlier {
 			slices.Reverse(steps)

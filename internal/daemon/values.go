@@ -34,7 +34,7 @@ func (s *start) newValues() (*diskValues, error) {
 	s.wal.Require(datadir.ValuesName)
 	e, err := engine.OpenFolder(engine.Config{
 		Dir: filepath.Join(c.DataDir, datadir.ValuesName), Notes: filepath.Join(c.DataDir, datadir.NotesName),
-		FS: c.Platform.Values, Memory: shares.Engine, Files: s.shares.values, Reserve: s.volume.reserve, Log: s.log, Gone: s.wal.Gone,
+		FS: c.Platform.Values, Memory: shares.Engine, Files: s.shares.values, Reserve: s.volume.reserve, Log: s.Log, Gone: s.wal.Gone,
 	})
 	if err != nil {
 		return nil, err
@@ -89,7 +89,7 @@ func gcPercent(large int64) int { return int(min(max(large>>30, 1)*gcPercentPerG
 func (v *diskValues) Close() error { return v.engine.Close() }
 
 // valuesError returns the error of a server that cannot use its values. known is its configuration.
-func (m *member) valuesError(err error, known *raft.Configuration) error {
+func (m *Member) valuesError(err error, known *raft.Configuration) error {
 	c := m.cfg
 	switch {
 	case cli.IsFull(err):
@@ -100,7 +100,7 @@ func (m *member) valuesError(err error, known *raft.Configuration) error {
 		return cli.Failf("%v; remove the cause and start %s again; nothing that was confirmed is lost", err, c.Name)
 	}
 	text := fmt.Sprintf("%v. If the disk fails, copy %s to another one.", err, c.DataDir)
-	switch others := len(slices.DeleteFunc(slices.Clone(known.Voters), func(id raft.NodeID) bool { return id == m.self })); {
+	switch others := len(slices.DeleteFunc(slices.Clone(known.Voters), func(id raft.NodeID) bool { return id == m.Self })); {
 	case others == 0:
 		return cli.Failf("%s Otherwise keep that directory, and restore a backup into a new one; see veche restore --help", text)
 	case 2*others <= len(known.Voters):

@@ -120,7 +120,7 @@ func (m volumeMetrics) Collect(out chan<- prometheus.Metric) {
 }
 
 // limitDisk has a machine watch the file system, and returns the quota: the setting, or its default.
-func (c *setup) limitDisk(m *server.Machine, v volume, log *slog.Logger) int64 {
+func (c *Setup) limitDisk(m *server.Machine, v volume, log *slog.Logger) int64 {
 	free, total := v.on.Space(v.dir)
 	quota := int64(c.Space.Quota)
 	if c.Space.Quota == config.DefaultQuota {

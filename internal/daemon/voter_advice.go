@@ -15,12 +15,12 @@ import (
 // of ready all have the same text. Only recoveryText names veche recover, and it needs a voterlist.Outage.
 
 // obstacle returns what keeps a listed voter from a cluster, unless that is an ordinary outage or an absent founder.
-func (m *member) obstacle() string {
+func (m *Member) obstacle() string {
 	text, _ := m.listed.obstacle.Load().(string)
 	select {
-	case <-m.host.Done(): // it may still name its last leader
+	case <-m.Host.Done(): // it may still name its last leader
 	default:
-		if m.host.Brief().Leader != 0 {
+		if m.Host.Brief().Leader != 0 {
 			return ""
 		}
 	}
@@ -29,7 +29,7 @@ func (m *member) obstacle() string {
 
 // verdictText returns what a voter without a leader waits for, or "" if that passes by itself in a moment.
 // outdated means that the voter knows that its directory has no place in the cluster.
-func (c *setup) verdictText(v *voterlist.Verdict, outdated bool) string {
+func (c *Setup) verdictText(v *voterlist.Verdict, outdated bool) string {
 	names, list := namesText(v.Names), c.PeersFlag()
 	switch v.Reason {
 	case voterlist.Absent:
@@ -43,7 +43,7 @@ func (c *setup) verdictText(v *voterlist.Verdict, outdated bool) string {
 	case voterlist.Dialed:
 		text := "this voter's directory is empty, and a cluster has dialed it, so it founds no other. " +
 			"It joins that cluster once a majority of it answers"
-		if c.claimed() {
+		if c.Claimed() {
 			text += ". If that cluster is gone for good, remove " + filepath.Join(c.DataDir, datadir.ClaimedName)
 		}
 		return text
@@ -80,7 +80,7 @@ func (c *setup) verdictText(v *voterlist.Verdict, outdated bool) string {
 }
 
 // mayLiveText is verdictText beside a cluster that may live. It is "" in an ordinary outage, which the host logs.
-func (c *setup) mayLiveText(v *voterlist.Verdict, outdated bool) string {
+func (c *Setup) mayLiveText(v *voterlist.Verdict, outdated bool) string {
 	o := v.Outage
 	switch {
 	case !outdated && (o == nil || !o.Stuck):
@@ -107,7 +107,7 @@ func (c *setup) mayLiveText(v *voterlist.Verdict, outdated bool) string {
 }
 
 // movedText is mayLiveText if host names may have moved.
-func (c *setup) movedText(o *voterlist.Outage) string {
+func (c *Setup) movedText(o *voterlist.Outage) string {
 	text := fmt.Sprintf("half of the voters or more answer at their host names without their directories. A name may have "+
 		"moved while its old voter is only cut off, so no new cluster is founded. Start %s with the directories that they "+
 		"had last", namesText(o.Missing))
@@ -118,13 +118,13 @@ func (c *setup) movedText(o *voterlist.Outage) string {
 }
 
 // unreachedText is the advice to a voter that reaches its leader, but is not reached by that.
-func (c *setup) unreachedText(leader *voterlist.Node) string {
+func (c *Setup) unreachedText(leader *voterlist.Node) string {
 	return fmt.Sprintf("the leader %s answers this voter, but does not reach it at %s. Check that this entry in %s is an "+
-		"address of this machine, and that its port is open", cli.Printable(leader.Name), c.peerAddr(""), c.PeersFlag())
+		"address of this machine, and that its port is open", cli.Printable(leader.Name), c.PeerAddr(""), c.PeersFlag())
 }
 
 // lostText returns the sentences that follow the advice to start the missing voters, or "" without an Outage.
-func (c *setup) lostText(o *voterlist.Outage) string {
+func (c *Setup) lostText(o *voterlist.Outage) string {
 	if o == nil {
 		return ""
 	}
@@ -138,9 +138,9 @@ func makeSureText(o *voterlist.Outage) string {
 }
 
 // recoveryText returns the steps that make one survivor a new cluster.
-func (c *setup) recoveryText(best *voterlist.Node) string {
+func (c *Setup) recoveryText(best *voterlist.Node) string {
 	name, command, list := cli.Printable(best.Name), "veche recover --yes there with its --data-dir", ""
-	if best.Name == c.Name && best.Addr == c.peerAddr("") {
+	if best.Name == c.Name && best.Addr == c.PeerAddr("") {
 		command = "veche recover --data-dir " + c.dirText() + " --yes"
 	}
 	if best.Kind != voterlist.Fixed && best.Omitted() {
@@ -150,7 +150,7 @@ func (c *setup) recoveryText(best *voterlist.Node) string {
 }
 
 // moveText returns the steps by which some nodes give their directories up.
-func (c *setup) moveText(names []string) string {
+func (c *Setup) moveText(names []string) string {
 	switch {
 	case slices.Equal(names, []string{c.Name}):
 		return fmt.Sprintf("stop %s, move %s away, and start it again", c.Name, c.dirText())
@@ -161,7 +161,7 @@ func (c *setup) moveText(names []string) string {
 }
 
 // dirText returns the data directory as a word for a shell, whose working directory may be another one.
-func (c *setup) dirText() string {
+func (c *Setup) dirText() string {
 	if dir, err := filepath.Abs(c.DataDir); err == nil {
 		return cli.Word(dir)
 	}

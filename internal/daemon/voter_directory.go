@@ -14,10 +14,10 @@ import (
 // What a listed voter does with its directory when one of its members follows another.
 
 // discardBlank empties the directory of a stopped member that has stored nothing. A claim stays.
-func (m *member) discardBlank() error {
+func (m *Member) discardBlank() error {
 	dir := m.cfg.DataDir
-	if m.cfg.decision.Wary || m.cfg.claimed() {
-		defer m.claim()
+	if m.cfg.Decision.Wary || m.cfg.Claimed() {
+		defer m.Claim()
 	}
 	if m.made && !m.hadValues && m.cfg.Omitted == "" && datadir.Empty(dir) == nil {
 		return nil
@@ -29,18 +29,18 @@ func (m *member) discardBlank() error {
 }
 
 // makeWay sets the files of the stopped member aside. cluster has taken the voter in, or is empty if its own is dead.
-func (m *member) makeWay(cluster string, hadSeat bool) error {
+func (m *Member) makeWay(cluster string, hadSeat bool) error {
 	c, dir := m.cfg, m.cfg.DataDir
 	if !datadir.Exists(dir, "identity") {
 		if hadSeat {
-			m.log.Warn("this voter's directory was empty, so it takes its seat again as a new member; "+
+			m.Log.Warn("this voter's directory was empty, so it takes its seat again as a new member; "+
 				"if that happens at each deploy, give it a directory that lasts", "dir", dir)
 		}
 		return nil
 	}
 	own, revision := m.ownNode(), m.listed.holding.Load().revision
 	c.listed.tokens.note(revision, true)
-	c.listed.left.Store(new(m.host.Status().Cluster))
+	c.listed.left.Store(new(m.Host.Status().Cluster))
 	_ = datadir.WriteFloor(filepath.Join(dir, datadir.FloorName), revision, "") // it only matters after a crash
 	kept, err := datadir.SetAside(dir, os.Rename)
 	if err != nil {
@@ -48,37 +48,37 @@ func (m *member) makeWay(cluster string, hadSeat bool) error {
 	}
 	switch {
 	case cluster == "":
-		m.log.Warn("half of the voters have lost their directories, and no key is stored, so a new cluster is founded; "+
+		m.Log.Warn("half of the voters have lost their directories, and no key is stored, so a new cluster is founded; "+
 			"the old files are in "+kept, "dir", dir)
 	case cluster != own.Cluster:
-		m.log.Warn("this voter's directory belongs to another cluster than the one that runs, so it joins that as a new "+
+		m.Log.Warn("this voter's directory belongs to another cluster than the one that runs, so it joins that as a new "+
 			"member; the old files are in "+kept+", with the keys that the other cluster had", "dir", dir)
-	case hadSeat, slices.Contains(m.host.Status().Config.Voters, m.self):
-		m.log.Warn(fmt.Sprintf("this voter's directory was outdated, so it takes its seat again as a new member; "+
+	case hadSeat, slices.Contains(m.Host.Status().Config.Voters, m.Self):
+		m.Log.Warn(fmt.Sprintf("this voter's directory was outdated, so it takes its seat again as a new member; "+
 			"the old files are in %s, and may be removed", kept), "dir", dir)
 	default: // it has had no vote, and each slow restart would leave a copy
 		c.spent = kept
-		m.log.Info("the cluster has dropped this node while it was away, so it joins as a new member", "dir", dir)
+		m.Log.Info("the cluster has dropped this node while it was away, so it joins as a new member", "dir", dir)
 	}
 	return nil
 }
 
 // wasRemovedByOperator reports whether a member that has learned of its removal is to stay out.
-func (m *member) wasRemovedByOperator() bool {
+func (m *Member) wasRemovedByOperator() bool {
 	m.listed.mu.Lock()
 	defer m.listed.mu.Unlock()
 	return m.listed.contact.ByOperator(m.cfg.listed.now())
 }
 
 // stayOut records that an operator has removed this voter, and returns the error with which it ends.
-func (m *member) stayOut() error {
+func (m *Member) stayOut() error {
 	if err := datadir.Mark(m.cfg.DataDir, datadir.RemovedName); err != nil {
-		m.log.Warn("the data directory does not record the removal, so the next start joins again", "err", err)
+		m.Log.Warn("the data directory does not record the removal, so the next start joins again", "err", err)
 	}
 	return m.cfg.outError()
 }
 
-func (c *setup) outError() error {
+func (c *Setup) outError() error {
 	return &cli.Error{Code: ExitRemoved, Text: fmt.Sprintf(
 		"%s was removed from the cluster by an operator, and stays out. "+
 			"Take it off the list in %s. If it is to come back, move its data directory %s away, and start it again",
@@ -94,7 +94,7 @@ func (s *start) prepareListed() error {
 	if datadir.Exists(c.DataDir, datadir.RemovedName) && s.disk.Hard.Standing == raft.Removed && c.Omitted == "" {
 		return c.outError()
 	}
-	_, listed := s.origin.initial.Member(s.self)
+	_, listed := s.origin.initial.Member(s.Self)
 	empty := s.disk.Hard == raft.HardState{} && len(s.disk.Entries) == 0
 	unplaced := empty && !listed && len(s.known.Members) == 0 // it has ended while it took its seat
 	outgrown := s.disk.Hard.Standing == raft.Pledged && len(s.known.Members) == 1 && len(c.Peers) > 1
@@ -109,8 +109,8 @@ func (s *start) prepareListed() error {
 	if empty && s.origin.cluster == (raft.ClusterID{}) && len(s.known.Learners) == 0 { // founders have no learners
 		s.listed.hears.Store(hearsNothing)
 	}
-	if err := datadir.WriteAddress(c.DataDir, c.peerAddr("")); err != nil {
-		s.log.Warn("the data directory does not record this voter's address", "err", err)
+	if err := datadir.WriteAddress(c.DataDir, c.PeerAddr("")); err != nil {
+		s.Log.Warn("the data directory does not record this voter's address", "err", err)
 	}
 	if c.spent != "" && os.RemoveAll(c.spent) == nil {
 		c.spent = ""

@@ -28,12 +28,12 @@ const fixedKey = ownPrefix + "fixed-voters"
 
 // followList makes the voters follow the lists, until ctx ends. A list changes only when a process starts,
 // so it asks no other node while all is settled.
-func (n *node) followList(ctx context.Context) {
+func (n *Node) followList(ctx context.Context) {
 	m, log := n.m, planLog{m: n.m}
 	for pause, settled := comebackPause, false; ; pause = min(2*pause, duration(voterlist.ContactEvery)) {
-		changed := m.host.Changed()
+		changed := m.Host.Changed()
 		settled = settled && m.listed.plan.Load().Reason == voterlist.Agreed // unreadyNow also makes plans
-		if m.host.Brief().Leader != 0 && m.confirmContact(ctx) && !settled {
+		if m.Host.Brief().Leader != 0 && m.confirmContact(ctx) && !settled {
 			if cluster, proposes := m.surveyCluster(ctx); cluster != nil {
 				plan := cluster.Follow()
 				m.notePlan(&plan)
@@ -60,7 +60,7 @@ func (n *node) followList(ctx context.Context) {
 
 // notePlan makes a plan the latest. It keeps the Strangers only once they have lasted, so that a hasty move goes on.
 // A member that has had a vote has only been left behind by later lists.
-func (m *member) notePlan(p *voterlist.Plan) {
+func (m *Member) notePlan(p *voterlist.Plan) {
 	m.listed.mu.Lock()
 	defer m.listed.mu.Unlock()
 	if len(p.Strangers) == 0 {
@@ -82,24 +82,24 @@ func isSettled(c *voterlist.Cluster) bool {
 }
 
 // confirmContact reports whether the leader confirms a read, so that the store is up to date.
-func (m *member) confirmContact(ctx context.Context) bool {
+func (m *Member) confirmContact(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, duration(voterlist.ContactEvery))
 	defer cancel()
 	began := m.cfg.listed.now()
-	if m.host.Read(ctx, func(host.StateMachine) {}) != nil {
+	if m.Host.Read(ctx, func(host.StateMachine) {}) != nil {
 		return false
 	}
-	s := m.host.Status()
-	for applied := s.Applied; s.Commit < applied; s = m.host.Status() { // it may lack a removal that the read has seen
+	s := m.Host.Status()
+	for applied := s.Applied; s.Commit < applied; s = m.Host.Status() { // it may lack a removal that the read has seen
 		if time.Sleep(readyPause); ctx.Err() != nil {
 			return false
 		}
 	}
-	_, member := s.Config.Member(m.self)
+	_, member := s.Config.Member(m.Self)
 	if member {
 		m.listed.mu.Lock()
 		defer m.listed.mu.Unlock()
-		votes := slices.Contains(s.Config.Voters, m.self)
+		votes := slices.Contains(s.Config.Voters, m.Self)
 		m.listed.contact.Confirmed(began, votes)
 		m.listed.hasVoted = m.listed.hasVoted || votes
 	}
@@ -108,11 +108,11 @@ func (m *member) confirmContact(ctx context.Context) bool {
 
 // surveyCluster asks the members, and the nodes on this voter's list. It returns nil unless a leader answers whose
 // configuration is committed. proposes reports whether this member is to propose the changes.
-func (m *member) surveyCluster(ctx context.Context) (c *voterlist.Cluster, proposes bool) {
+func (m *Member) surveyCluster(ctx context.Context) (c *voterlist.Cluster, proposes bool) {
 	own := m.ownNode()
 	var addrs []string
 	for _, x := range own.Members {
-		if x.ID != m.self {
+		if x.ID != m.Self {
 			addrs = append(addrs, x.Addr)
 		}
 	}
@@ -143,7 +143,7 @@ func (m *member) surveyCluster(ctx context.Context) (c *voterlist.Cluster, propo
 }
 
 // timeSilences replaces each Silence that is comeback.Never by the time since this member first saw that value.
-func (m *member) timeSilences(members []voterlist.Member) []voterlist.Member {
+func (m *Member) timeSilences(members []voterlist.Member) []voterlist.Member {
 	m.listed.mu.Lock()
 	defer m.listed.mu.Unlock()
 	now, before := m.cfg.listed.now(), m.listed.unheard
@@ -158,7 +158,7 @@ func (m *member) timeSilences(members []voterlist.Member) []voterlist.Member {
 }
 
 // carryOut stores which members are fixed, and proposes the change of a plan.
-func (n *node) carryOut(ctx context.Context, cluster *voterlist.Cluster, plan *voterlist.Plan) error {
+func (n *Node) carryOut(ctx context.Context, cluster *voterlist.Cluster, plan *voterlist.Plan) error {
 	ctx, cancel := context.WithTimeout(ctx, joinTakeMax)
 	defer cancel()
 	var stored error
@@ -177,15 +177,15 @@ func (n *node) carryOut(ctx context.Context, cluster *voterlist.Cluster, plan *v
 	add("promote", plan.Promote)
 	add("demote", plan.Demote)
 	add("remove", plan.Remove)
-	if n.m.host.Status().Level < raft.LevelJoint { // a voter has never told its level
+	if n.m.Host.Status().Level < raft.LevelJoint { // a voter has never told its level
 		changes = changes[:1]
 	}
-	_, err := n.m.server.Change(ctx, &server.ChangeRequest{Changes: changes, Again: true})
+	_, err := n.m.Server.Change(ctx, &server.ChangeRequest{Changes: changes, Again: true})
 	return err
 }
 
-func (m *member) storedFixed() (ids []raft.NodeID) {
-	m.host.View(func(sm host.StateMachine) {
+func (m *Member) storedFixed() (ids []raft.NodeID) {
+	m.Host.View(func(sm host.StateMachine) {
 		res, _ := service.StoreOf(sm).Range(&store.Range{Key: []byte(fixedKey)}) // a read of the present does not fail
 		for _, kv := range res.KVs {
 			for word := range strings.FieldsSeq(string(kv.Value)) {
@@ -197,7 +197,7 @@ func (m *member) storedFixed() (ids []raft.NodeID) {
 	return ids
 }
 
-func (n *node) storeFixed(ctx context.Context, ids []raft.NodeID) error {
+func (n *Node) storeFixed(ctx context.Context, ids []raft.NodeID) error {
 	put := &store.Put{Key: []byte(fixedKey)}
 	for _, id := range ids {
 		put.Value = fmt.Appendf(put.Value, "%x\n", uint64(id))
@@ -215,8 +215,8 @@ func (n *node) storeFixed(ctx context.Context, ids []raft.NodeID) error {
 
 // unready returns why a deploy must not go on after this member, as far as it knows without asking, or "".
 // While the voters change, the old ones still need a majority of their own.
-func (m *member) unready() string {
-	s, plan := m.host.Status(), m.listed.plan.Load()
+func (m *Member) unready() string {
+	s, plan := m.Host.Status(), m.listed.plan.Load()
 	c := &s.Config
 	enters := len(c.Outgoing) > 0 && slices.Contains(c.Voters, s.Self) && !slices.Contains(c.Outgoing, s.Self)
 	switch {
@@ -238,8 +238,8 @@ func (m *member) unready() string {
 }
 
 // unreadyNow is unready, but first asks the others if a change may have become due since the latest survey.
-func (m *member) unreadyNow(ctx context.Context) string {
-	if why := m.unready(); !m.cfg.isListed() || m.listed.raising.Load() || m.host.Brief().Joining {
+func (m *Member) unreadyNow(ctx context.Context) string {
+	if why := m.unready(); !m.cfg.isListed() || m.listed.raising.Load() || m.Host.Brief().Joining {
 		return why
 	}
 	select {
@@ -258,8 +258,8 @@ func (m *member) unreadyNow(ctx context.Context) string {
 }
 
 // votersAreListed reports whether the voters are just those on this member's list.
-func (m *member) votersAreListed() bool {
-	config := m.host.Status().Config
+func (m *Member) votersAreListed() bool {
+	config := m.Host.Status().Config
 	var names []string
 	for _, id := range config.Voters {
 		x, _ := config.Member(id)

@@ -82,10 +82,10 @@ type holding struct {
 const ownPrefix = "/veche/"
 
 // isListed reports whether this is a voter with --peers.
-func (c *setup) isListed() bool { return c.mode().ListedVoter() }
+func (c *Setup) isListed() bool { return c.Mode().ListedVoter() }
 
 // list returns the sorted names in --peers.
-func (c *setup) list() (names []string) {
+func (c *Setup) list() (names []string) {
 	for _, p := range c.Config.Peers {
 		names = append(names, p.Name)
 	}
@@ -94,7 +94,7 @@ func (c *setup) list() (names []string) {
 }
 
 // listedAddrs returns the addresses in --peers.
-func (c *setup) listedAddrs() (addrs []string) {
+func (c *Setup) listedAddrs() (addrs []string) {
 	for _, p := range c.Config.Peers {
 		addrs = append(addrs, p.Addr)
 	}
@@ -133,7 +133,7 @@ func (p *listedProcess) recentDialers() (addrs []string) {
 }
 
 // sought is called when a member of a cluster dials this server while that belongs to none.
-func (m *member) sought(r host.Receiver, h transport.Hello) {
+func (m *Member) sought(r host.Receiver, h transport.Hello) {
 	if m.cfg.isListed() && m.cfg.listed.noteDialer(h.Addr) {
 		m.listed.hears.CompareAndSwap(hearsFounders, hearsNothing)
 		wake(m.listed.met)
@@ -142,7 +142,7 @@ func (m *member) sought(r host.Receiver, h transport.Hello) {
 }
 
 // peerUp is called when a process of another member has connected. It may have another list than the last one.
-func (m *member) peerUp(r host.Receiver, id raft.NodeID) {
+func (m *Member) peerUp(r host.Receiver, id raft.NodeID) {
 	if !m.cfg.isListed() { // otherwise it may be an empty node with a longer list
 		m.cfg.dialed(r)
 	}
@@ -173,9 +173,9 @@ func (l *listedMember) filter(receive func([]raft.Message)) func([]raft.Message)
 }
 
 // readHolding looks at the store. The status has the result, since it must not wait for the store.
-func (m *member) readHolding() {
-	h := holding{ttl: m.cfg.VoterTTL, keys: m.host.Brief().Replaying && m.host.Err() == nil}
-	m.host.View(func(sm host.StateMachine) {
+func (m *Member) readHolding() {
+	h := holding{ttl: m.cfg.VoterTTL, keys: m.Host.Brief().Replaying && m.Host.Err() == nil}
+	m.Host.View(func(sm host.StateMachine) {
 		s := service.StoreOf(sm)
 		h.revision, h.keys = s.Revision(), h.keys || s.Auth().Enabled
 		for _, l := range s.Leases() {
@@ -190,21 +190,21 @@ func (m *member) readHolding() {
 }
 
 // List returns what the status says of a listed voter, or nil for any other server.
-func (n *node) List() *api.ListReport {
+func (n *Node) List() *api.ListReport {
 	if !n.m.cfg.isListed() {
 		return nil
 	}
 	return n.m.listReport()
 }
 
-func (m *member) listReport() *api.ListReport {
+func (m *Member) listReport() *api.ListReport {
 	c := m.cfg
 	_, highest := c.listed.tokens.read()
 	r := &api.ListReport{Names: c.list(), Token: api.ID(server.TokenID(c.ClusterToken)), Keys: true}
 	if h := m.listed.holding.Load(); h != nil {
 		r.Keys, r.TTLMS, highest = h.keys, h.ttl.Milliseconds(), max(highest, h.revision)
 	}
-	if p := m.listed.plan.Load(); p != nil && m.host.Brief().Leader != 0 {
+	if p := m.listed.plan.Load(); p != nil && m.Host.Brief().Leader != 0 {
 		r.Change = c.planText(p)
 	}
 	r.Highest, r.Unready = int64(highest), cmp.Or(m.obstacle(), m.unready())
@@ -213,7 +213,7 @@ func (m *member) listReport() *api.ListReport {
 
 // Brief counts no listed voter as a learner, since it serves its steward without a vote too.
 // It counts the wait for restored data as a replay, so that no request is answered from an empty store.
-func (n *node) Brief() host.Brief {
+func (n *Node) Brief() host.Brief {
 	b := n.LiveNode.Brief()
 	b.Learner = b.Learner && !n.listed
 	b.Replaying = n.m.awaitsRestored() || b.Replaying

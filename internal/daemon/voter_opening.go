@@ -13,10 +13,10 @@ import (
 	"veche/internal/sys/recent"
 )
 
-// node is the host as the server of a member sees it.
-type node struct {
+// Node is the host as the server of a member sees it.
+type Node struct {
 	service.LiveNode
-	m      *member
+	m      *Member
 	dated  chan struct{} // closed once the cluster has set its first token, and commands are taken that give out none
 	opened chan struct{} // closed once all writes are taken
 	age    *clusterAge
@@ -28,21 +28,21 @@ type node struct {
 }
 
 // newNode returns the node of a member. That of a voter with a list or a seat takes writes only after open.
-func (m *member) newNode() *node {
-	n := &node{LiveNode: service.FromHost(m.host), m: m, opened: make(chan struct{}), age: loadAge(m.cfg.DataDir, m.host.Status().Cluster),
+func (m *Member) newNode() *Node {
+	n := &Node{LiveNode: service.FromHost(m.Host), m: m, opened: make(chan struct{}), age: loadAge(m.cfg.DataDir, m.Host.Status().Cluster),
 		keepsHistory: datadir.KeepsHistory(m.cfg.DataDir), unadopted: recent.New(m.unadoptedWarning(), m.unadoptedWarning)}
 	n.listed, n.dated = m.cfg.isListed(), make(chan struct{})
-	if !m.cfg.mode().Opens() {
+	if !m.cfg.Mode().Opens() {
 		close(n.opened)
 	}
 	return n
 }
 
 // Examine has the members test their disks, for veche status.
-func (n *node) Examine(ctx context.Context) error { return n.m.host.Examine(ctx) }
+func (n *Node) Examine(ctx context.Context) error { return n.m.Host.Examine(ctx) }
 
 // Propose waits until the cluster is opened, so that no token is given out before.
-func (n *node) Propose(ctx context.Context, command []byte) (host.Result, error) {
+func (n *Node) Propose(ctx context.Context, command []byte) (host.Result, error) {
 	n.age.noteCommand()
 	select {
 	case <-n.opened:
@@ -64,18 +64,18 @@ func (n *node) Propose(ctx context.Context, command []byte) (host.Result, error)
 }
 
 // BackupStale is that of the host, which a service.LiveNode need not have.
-func (n *node) BackupStale(ctx context.Context) (*host.Capture, error) {
-	return n.m.host.BackupStale(ctx)
+func (n *Node) BackupStale(ctx context.Context) (*host.Capture, error) {
+	return n.m.Host.BackupStale(ctx)
 }
 
 // TryRead is that of the host, which a service.LiveNode need not have.
-func (n *node) TryRead(f func(host.StateMachine)) bool {
-	return n.m.cfg.seat.covered() && n.m.host.TryRead(f)
+func (n *Node) TryRead(f func(host.StateMachine)) bool {
+	return n.m.cfg.seat.covered() && n.m.Host.TryRead(f)
 }
 
 // open raises the revision of a new cluster to the date, or waits for the voter that does. It ends
 // when that is done, or with ctx.
-func (n *node) open(ctx context.Context) {
+func (n *Node) open(ctx context.Context) {
 	if seat := n.m.cfg.seat; seat != nil {
 		select {
 		case <-time.After(time.Until(seat.opens)):
@@ -112,9 +112,9 @@ func (n *node) open(ctx context.Context) {
 }
 
 // claim opens the cluster, unless another voter is doing so.
-func (n *node) claim(ctx context.Context, opener string) error {
+func (n *Node) claim(ctx context.Context, opener string) error {
 	config := n.Status().Config
-	claim := successor.Claim(n.m.self, opener, &config)
+	claim := successor.Claim(n.m.Self, opener, &config)
 	if claim == nil {
 		return nil
 	}
@@ -126,7 +126,7 @@ func (n *node) claim(ctx context.Context, opener string) error {
 	if seat := n.m.cfg.seat; seat != nil {
 		first = successor.Date(seat.Floor) // the next founder begins just above that
 	}
-	for _, command := range successor.Opening(n.m.self, &res.Txn, first) {
+	for _, command := range successor.Opening(n.m.Self, &res.Txn, first) {
 		if _, err := n.execute(ctx, command); err != nil {
 			return err
 		}
@@ -134,7 +134,7 @@ func (n *node) claim(ctx context.Context, opener string) error {
 	return nil
 }
 
-func (n *node) execute(ctx context.Context, command []byte) (*store.Result, error) {
+func (n *Node) execute(ctx context.Context, command []byte) (*store.Result, error) {
 	res, err := n.LiveNode.Propose(ctx, command)
 	if err != nil {
 		return nil, err
@@ -143,14 +143,14 @@ func (n *node) execute(ctx context.Context, command []byte) (*store.Result, erro
 	return result, result.Err
 }
 
-func (n *node) warnUnopened(opener string, err error) {
+func (n *Node) warnUnopened(opener string, err error) {
 	if err != nil {
-		n.m.log.Warn("the new cluster cannot set its first token; trying again", "err", err)
+		n.m.Log.Warn("the new cluster cannot set its first token; trying again", "err", err)
 		return
 	}
 	for _, m := range n.Status().Config.Members {
 		if m.ID.String() == opener {
-			n.m.log.Warn(fmt.Sprintf("the new cluster waits until %s has set its first token: start %[1]s. "+
+			n.m.Log.Warn(fmt.Sprintf("the new cluster waits until %s has set its first token: start %[1]s. "+
 				"If its disk is lost, move the data directories of all voters away; nothing is stored in them yet", m.Name))
 		}
 	}

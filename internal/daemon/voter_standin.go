@@ -21,12 +21,12 @@ import (
 // A standIn answers for a member that cannot run, since its directory is outdated or its list is wrong. Otherwise the
 // other voters could not tell it from a lost machine, and would wait for its vote. It also tells people what to do.
 type standIn struct {
-	m      *member
+	m      *Member
 	report api.StatusReport // when the member stopped
 }
 
 // startStandIn opens the ports of a stand-in. It does nothing if open has one.
-func (m *member) startStandIn(open *closers) {
+func (m *Member) startStandIn(open *closers) {
 	if len(open.list) > 0 {
 		return
 	}
@@ -37,7 +37,7 @@ func (m *member) startStandIn(open *closers) {
 	}
 	_ = ports.client.Close() // so that clients try another member
 	t, err := transport.New(transport.Config{
-		Self: m.self, Boot: m.wal.Boot(), Listener: c.Platform.Port(ports.peer), Keys: c.peerKeys, NoLifeLanes: true,
+		Self: m.Self, Boot: m.wal.Boot(), Listener: c.Platform.Port(ports.peer), Keys: c.peerKeys, NoLifeLanes: true,
 		Receive: func([]raft.Message) {}, PeerDown: func(raft.NodeID, raft.Boot) {}, Logger: slog.New(slog.DiscardHandler),
 		Requests: s.serveMember, Clients: s.serveCommand,
 	})

@@ -39,14 +39,14 @@ func (k *knownTokens) read() (largest, own store.Revision) {
 }
 
 // readFloors notes the tokens that this machine's files have.
-func (c *setup) readFloors() {
+func (c *Setup) readFloors() {
 	c.listed.tokens.note(datadir.FloorAside(c.DataDir), true)
 	token, release := datadir.ReadFloor(c.FloorFile)
 	c.listed.tokens.note(token, release == c.Release)
 }
 
 // isUnopened reports whether this member still takes no writes.
-func (m *member) isUnopened() bool {
+func (m *Member) isUnopened() bool {
 	select {
 	case <-m.opened:
 		return false
@@ -57,7 +57,7 @@ func (m *member) isUnopened() bool {
 
 // passKnownTokens reports whether the cluster has passed all tokens that this voter knows, before ctx has ended.
 // If it has to raise them, it first waits until the terms of the cluster that has given them out have ended.
-func (n *node) passKnownTokens(ctx context.Context) bool {
+func (n *Node) passKnownTokens(ctx context.Context) bool {
 	m := n.m
 	select {
 	case <-m.listed.surveyed:
@@ -85,7 +85,7 @@ func (n *node) passKnownTokens(ctx context.Context) bool {
 		case !m.listed.raising.Swap(true):
 			wake(m.listed.met)
 			claimAt = time.Now().Add(wait)
-			m.log.Warn("another cluster has given out larger tokens than this one, as after a rollback; "+
+			m.Log.Warn("another cluster has given out larger tokens than this one, as after a rollback; "+
 				"they are raised once its terms have ended", "known", int64(known), "revision", int64(revision), "wait", wait)
 		case plan == nil || plan.Reason == voterlist.Rival: // that cluster may still give out terms
 			claimAt = time.Now().Add(wait)
@@ -97,7 +97,7 @@ func (n *node) passKnownTokens(ctx context.Context) bool {
 			}
 			if err := n.raise(ctx, last, known, own); err != nil && ctx.Err() == nil {
 				claimAt = time.Now().Add(raiseMax)
-				m.log.Warn("the tokens cannot be raised; trying again", "err", err)
+				m.Log.Warn("the tokens cannot be raised; trying again", "err", err)
 			}
 		}
 		select {
@@ -109,7 +109,7 @@ func (n *node) passKnownTokens(ctx context.Context) bool {
 }
 
 // raise raises the revision beyond a token, unless another voter has claimed that since the last Revival.
-func (n *node) raise(ctx context.Context, last successor.Revival, known, floor store.Revision) error {
+func (n *Node) raise(ctx context.Context, last successor.Revival, known, floor store.Revision) error {
 	ctx, cancel := context.WithTimeout(ctx, raiseMax)
 	defer cancel()
 	next, claim := last.Next(known, floor, datadir.DateOf(time.Now()))
@@ -124,13 +124,13 @@ func (n *node) raise(ctx context.Context, last successor.Revival, known, floor s
 		if _, err := n.execute(ctx, command); err != nil {
 			return err
 		}
-		n.m.log.Info("raised the tokens", "to", int64(next.Target))
+		n.m.Log.Info("raised the tokens", "to", int64(next.Target))
 	}
 	return nil
 }
 
 // Outdated reports whether a lease is no longer to be renewed, so that its candidates queue again.
-func (n *node) Outdated(lease store.Lease) (outdated bool) {
+func (n *Node) Outdated(lease store.Lease) (outdated bool) {
 	if n.m.listed.revived.Load() {
 		n.View(func(sm host.StateMachine) { outdated = successor.Outdated(service.StoreOf(sm), lease) })
 	}
@@ -139,7 +139,7 @@ func (n *node) Outdated(lease store.Lease) (outdated bool) {
 
 // watchTokens notices a raise, and keeps the cluster's revision in FloorFile, until ctx ends.
 // The file is written when the revision has jumped, and at the end.
-func (n *node) watchTokens(ctx context.Context) {
+func (n *Node) watchTokens(ctx context.Context) {
 	c := n.m.cfg
 	var written, revision store.Revision
 	for opened, ended := n.opened, false; !ended; {
@@ -164,7 +164,7 @@ func (n *node) watchTokens(ctx context.Context) {
 			continue
 		}
 		if err := datadir.WriteFloor(c.FloorFile, revision, c.Release); err != nil {
-			n.m.log.Info("the latest token is not recorded, so the rollback of a renaming may lower it", "err", err)
+			n.m.Log.Info("the latest token is not recorded, so the rollback of a renaming may lower it", "err", err)
 		}
 	}
 }
