@@ -4,7 +4,6 @@ import (
 	"context"
 	"log/slog"
 
-	"veche/host"
 	"veche/internal/daemon/config"
 	"veche/raft"
 )
@@ -19,7 +18,7 @@ var (
 // StartAndLeave starts a server, which leaves at once. It returns its name, and whether it has founded a cluster.
 func StartAndLeave(ctx context.Context, settings *config.Config, log *slog.Logger) (name string, founded bool, err error) {
 	cfg := NewSetup(settings)
-	m, err := StartMember(ctx, cfg, log)
+	m, err := StartMember(ctx, cfg, log, unextended)
 	if err == nil {
 		err = m.Leave()
 	}
@@ -30,9 +29,3 @@ func StartAndLeave(ctx context.Context, settings *config.Config, log *slog.Logge
 func CheckImported(ctx context.Context, settings *config.Config, disk *raft.Restored) error {
 	return NewSetup(settings).checkImported(ctx, disk)
 }
-
-// Host returns the host of the latest start.
-func (e *Embedded) Host() *host.Host { return e.member.Load().Host }
-
-// EndServing reports an error as the end of serving.
-func (e *Embedded) EndServing(err error) { e.member.Load().Served <- err }

@@ -25,7 +25,7 @@ import (
 func (c *Setup) Mode() founding.Settings {
 	s := founding.Settings{Found: c.Found, Join: c.Join != "", Existing: c.ClusterState == "existing", Listed: len(c.Peers)}
 	switch {
-	case c.seat != nil:
+	case c.Assigned != nil:
 		s.Kind = founding.Seat
 	case c.Embedded:
 		s.Kind = founding.Voter
@@ -81,7 +81,7 @@ func (c *Setup) refusal(why founding.Reason, owner string) error {
 // MissingFounders returns a sentence about the founders that a first start waits for, or "".
 func (m *Member) MissingFounders() string {
 	missing := m.awaitedFounders()
-	if why := m.obstacle(); why != "" || missing == "" {
+	if why := m.extension.Obstacle(); why != "" || missing == "" {
 		return why
 	}
 	return "the cluster is founded once all founders have met, and waits for " + missing
@@ -89,11 +89,10 @@ func (m *Member) MissingFounders() string {
 
 // awaitedFounders returns their names and addresses. A listed voter goes by its search, which precedes Raft.
 func (m *Member) awaitedFounders() string {
-	s, verdict := m.Host.Status(), m.listed.verdict.Load()
+	s := m.Host.Status()
 	var missing []string
 	for _, x := range s.Config.Members {
-		answers := verdict != nil && !slices.Contains(verdict.Names, x.Name)
-		if s.Standing.Blank() && s.Leader == 0 && slices.Contains(s.Awaited, x.ID) && !answers {
+		if s.Standing.Blank() && s.Leader == 0 && slices.Contains(s.Awaited, x.ID) && !m.extension.Answers(x.Name) {
 			missing = append(missing, x.Name+" ("+x.PeerAddr+")")
 		}
 	}

@@ -5,14 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"time"
 
 	"veche/host"
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/datadir"
 	"veche/internal/rules/founding"
-	"veche/internal/rules/founding/voterlist"
 	"veche/internal/sys/endpoint"
 	"veche/raft"
 )
@@ -73,38 +71,10 @@ func (m *Member) DialedByAnother() {
 	})
 }
 
-// foreignDial is dialedByAnother, but a listed voter first asks the dialer, if it knows that one's address.
+// foreignDial is DialedByAnother, unless the extension first asks the dialer.
 func (m *Member) foreignDial(addr string) {
-	if !m.cfg.isListed() || addr == "" {
+	if addr == "" || !m.extension.Foreign(addr) {
 		m.DialedByAnother()
-		return
-	}
-	select {
-	case m.listed.foreign <- addr:
-	default: // it dials again
-	}
-}
-
-// judgeDialers asks each member of another cluster that dials, until ctx ends. It stops this server if the dialer
-// contests its cluster, or keeps failing to answer. A single failure may be that of a node which is about to join.
-func (m *Member) judgeDialers(ctx context.Context) {
-	var failedAt time.Time
-	for {
-		select {
-		case addr := <-m.listed.foreign:
-			nodes := m.askNodes(ctx, []string{addr}, comebackAskMax, func([]voterlist.Node) bool { return false })
-			switch failing := time.Since(failedAt); {
-			case ctx.Err() != nil:
-			case len(nodes) > 0 && !nodes[0].Contests(m.ownNode()):
-				failedAt = time.Time{}
-			case len(nodes) == 0 && failing > dialerLasts:
-				failedAt = time.Now()
-			case len(nodes) > 0, failing > RestFar:
-				m.DialedByAnother()
-			}
-		case <-ctx.Done():
-			return
-		}
 	}
 }
 
@@ -143,11 +113,6 @@ func (m *Member) Claim() {
 	if err != nil {
 		m.Log.Warn("the data directory does not record that a cluster has dialed this server", "dir", dir, "err", err)
 	}
-}
-
-// unclaim undoes claim, once that cluster is dead.
-func (m *Member) unclaim() {
-	_ = os.Remove(filepath.Join(m.cfg.DataDir, datadir.ClaimedName)) // there is rarely one
 }
 
 // Claimed reports whether claim was called for the data directory.

@@ -44,7 +44,7 @@ func (m *Member) foundingHint(standing raft.Standing, awaited string) string {
 	if m.cfg.isListed() {
 		awaited = m.awaitedFounders()
 	}
-	if awaited == "" || m.obstacle() != "" {
+	if awaited == "" || m.extension.Obstacle() != "" {
 		return "" // the search logs it
 	}
 	names := m.awaitedRestored.Load()

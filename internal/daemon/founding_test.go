@@ -15,7 +15,6 @@ import (
 	"veche/internal/daemon/config"
 	"veche/internal/daemon/datadir"
 	"veche/internal/dev/testenv"
-	"veche/internal/rules/founding/diskless"
 	"veche/internal/service/memory"
 	"veche/raft"
 	"veche/wal"
@@ -88,13 +87,13 @@ func (b *beginnings) setup(command, dir string) *Setup {
 	if !has("seat") {
 		return NewSetup(c)
 	}
-	seat := diskless.Seat{ID: b.id.Member, Config: config.Founders(c.Peers)}
+	seat := Assignment{ID: b.id.Member, Config: config.Founders(c.Peers)}
 	if has("invited") {
 		seat.Cluster = b.invitation.cluster
 	}
 	c.InitialCluster, c.Peers, c.Ephemeral = "", nil, &config.Ephemeral{}
 	s := NewSetup(c)
-	s.seat = &Seat{Seat: seat}
+	s.Assigned = &seat
 	return s
 }
 
@@ -135,6 +134,7 @@ func (b *beginnings) outcome(command, disk string, claimed bool) string {
 	}
 	var logged strings.Builder
 	m := &Member{cfg: b.setup(command, dir), Log: slog.New(slog.NewTextHandler(&logged, nil)), wal: b.log(disk), Self: b.id.Member}
+	m.extension = noExtension{}
 	defer m.wal.Close()
 	core, asked, err := b.decide(m)
 	if err != nil {
@@ -183,16 +183,10 @@ func (b *beginnings) dial(m *Member, core raft.Config) string {
 	m.Host, err = host.Start(host.Config{
 		Raft: raft.Config{Self: core.Self, Initial: b.invitation.initial.Clone(), Cluster: core.Cluster}, Log: m.wal, Logger: slog.New(slog.DiscardHandler),
 		StateMachine: newMachine(memory.Limit{}, &raft.Restored{}),
-		Network:      func(host.Receiver) (host.Network, error) { return noNetwork{}, nil },
+		Network:      func(host.Receiver) (host.Network, error) { return deadNetwork{}, nil },
 	})
 	testenv.Check(b.t, err)
 	m.dialable.Store(m.Host)
-	opens := true
-	select {
-	case <-m.newNode().opened:
-		opens = false
-	default:
-	}
 	m.cfg.dialed(m.Host)
 	m.DialedByAnother()
 	err = m.Host.Stop(b.t.Context())
@@ -200,5 +194,14 @@ func (b *beginnings) dial(m *Member, core raft.Config) string {
 	if !sought && !second {
 		testenv.Check(b.t, err)
 	}
-	return letterIf(sought, "S") + letterIf(second, "G") + letterIf(opens, "O")
+	return letterIf(sought, "S") + letterIf(second, "G") + letterIf(m.cfg.Mode().Opens(), "O")
 }
+
+// deadNetwork loses all messages.
+type deadNetwork struct{}
+
+func (deadNetwork) Send([]raft.Message)         {}
+func (deadNetwork) SetCluster(raft.ClusterID)   {}
+func (deadNetwork) SetPeer(raft.NodeID, string) {}
+func (deadNetwork) RemovePeer(raft.NodeID)      {}
+func (deadNetwork) Close() error                { return nil }

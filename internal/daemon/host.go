@@ -76,9 +76,9 @@ func (m *Member) connectPeers(o *Origin, disk *raft.Restored, advertise string, 
 		t, err := transport.New(transport.Config{
 			Cluster: cluster, Self: o.id.Member, Boot: l.Boot(), Incarnation: l.Incarnation(),
 			Listener: c.Platform.Port(ports.peer), Requests: ports.requests.Serve, Keys: c.peerKeys, Admit: m.Guard.Admit, Advertise: endpoint.First(advertise), Peers: addrs, Hints: hints,
-			Receive: c.seat.fence(m.listed.filter(r.Receive)), PeerDown: r.PeerDown, PeerDied: r.PeerDied,
-			NoLifeLanes: !c.LifeLanes || c.seat != nil, Limits: limits, Logger: log, Name: nameIn(r),
-			Clients: m.clientsAtPeerPort(),
+			Receive: m.extension.Filter(r.Receive), PeerDown: r.PeerDown, PeerDied: r.PeerDied,
+			NoLifeLanes: !c.LifeLanes || c.Assigned != nil, Limits: limits, Logger: log, Name: nameIn(r),
+			Clients: m.extension.PeerClients(),
 			Notice:  func() []byte { return m.notice(r.(*host.Host)) },
 			Sought:  func(h transport.Hello) { m.sought(r, h) },
 			Claimed: func(h transport.Hello) { m.sought(r, h) },
@@ -115,18 +115,24 @@ func nameIn(r host.Receiver) func(raft.NodeID) string {
 
 // noteEvent acts on an event of the core. It must not block.
 func (m *Member) noteEvent(e raft.Event) {
-	if e.Kind != raft.EventCommitted {
-		m.cfg.seat.wake()
-		m.accession.note(e)
+	m.extension.Event(e)
+	if e.Kind == raft.EventForeign { // its connection was accepted before this server had a cluster
+		m.DialedByAnother()
 	}
-	switch e.Kind {
-	case raft.EventForeign: // its connection was accepted before this server had a cluster
-		m.foreignDial("")
-	case raft.EventConfigCommitted, raft.EventSnapshotInstalled:
-		wake(m.reconfigured)
-	case raft.EventPledged, raft.EventAdmitted:
-		m.listed.hears.Store(hearsAll)
+}
+
+// sought is called when a member of a cluster dials this server while that belongs to none.
+func (m *Member) sought(r host.Receiver, h transport.Hello) {
+	m.extension.Sought(h.Addr)
+	m.cfg.dialed(r)
+}
+
+// peerUp is called when a process of another member has connected.
+func (m *Member) peerUp(r host.Receiver, id raft.NodeID) {
+	if !m.cfg.isListed() { // otherwise it may be an empty node with a longer list
+		m.cfg.dialed(r)
 	}
+	m.extension.PeerUp(id)
 }
 
 // timeoutLimit returns up to where the election timeout may grow: not at all if it was set.

@@ -33,8 +33,8 @@ func (c *Setup) whoAmI(ctx context.Context, join func(context.Context) (*Origin,
 	switch {
 	case err != nil:
 		return nil, cli.Failf("%v", err)
-	case c.seat != nil:
-		return c.seatOrigin(known), nil
+	case c.Assigned != nil:
+		return c.assignedOrigin(known), nil
 	case known && !c.mayOwn(id):
 		return nil, cli.Usagef("the data directory %s belongs to %s, and this is %s; name the right directory with --data-dir", c.DataDir, id.Name, c.Name)
 	case datadir.IsFormat2(id):

@@ -40,8 +40,8 @@ func (c *Setup) openKeys(ctx context.Context, log *slog.Logger) (_ context.Conte
 }
 
 func (c *Setup) openOwnKeys(log *slog.Logger) error {
-	if c.seat != nil {
-		c.clientKeys, c.peerKeys = c.seat.Keys, c.seat.Keys
+	if c.Assigned != nil {
+		c.clientKeys, c.peerKeys = c.Assigned.Keys, c.Assigned.Keys
 		return nil
 	}
 	keys, err := c.OpenOwnKeys(log)
@@ -107,7 +107,7 @@ func (c *Setup) selfSign(f *secure.Files, log *slog.Logger) error {
 // watchKeys reloads the keys of both sides until ctx ends.
 func (c *Setup) watchKeys(ctx context.Context, tasks *sync.WaitGroup) {
 	for _, keys := range slices.Compact([]*secure.Keys{c.clientKeys, c.peerKeys}) {
-		if keys != nil && c.seat == nil {
+		if keys != nil && c.Assigned == nil {
 			tasks.Go(func() { keys.Watch(ctx) })
 		}
 	}

@@ -13,17 +13,18 @@ import (
 	"veche/raft"
 )
 
-// drainMax bounds how long a server takes to leave, handOverMax the first part
+// drainMax bounds how long a server takes to leave, HandOverMax the first part
 // of it: a target that is up takes one round trip and one write.
 const (
 	DrainMax    = 5 * time.Second
 	HandOverMax = time.Second
 )
 
-// Leave hands over, drains and closes everything, within drainMax and what a
+// Leave hands over, drains and closes everything, within DrainMax and what a
 // sync of the disk takes. The error is why the server had to stop, if it had.
 func (m *Member) Leave() error { return m.LeaveWithin(DrainMax) }
 
+// LeaveWithin is Leave with another limit.
 func (m *Member) LeaveWithin(limit time.Duration) error {
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
@@ -69,6 +70,19 @@ func (m *Member) LeaveWithin(limit time.Duration) error {
 	return err
 }
 
+// Halt ends the member at once, and drains its server until ctx ends. It returns the member's error.
+func (m *Member) Halt(ctx context.Context) error {
+	_ = m.Host.Stop(ctx) // close returns its error
+	m.endTasks()
+	return m.close(ctx)
+}
+
+// Refuses reports whether an error of a host says that a cluster does not take its directory.
+func Refuses(err error) bool {
+	return errors.Is(err, host.ErrRemoved) || errors.Is(err, host.ErrOtherDisk) || errors.Is(err, host.ErrNotMember) ||
+		errors.Is(err, errSought)
+}
+
 // endTasks ends what startTasks and announce have begun.
 func (m *Member) endTasks() {
 	m.announced.Close()
@@ -78,7 +92,7 @@ func (m *Member) endTasks() {
 
 // close drains the server until ctx ends, and closes all parts.
 func (m *Member) close(ctx context.Context) error {
-	defer time.AfterFunc(tunnelDrainMax, m.endTunnels).Stop()
+	defer m.extension.Closing()()
 	m.Server.Stop(ctx)
 	err := errors.Join(<-m.Served, m.Host.Stop(ctx), m.Guard.Close())
 	if e := m.values.Close(); err == nil && e != nil {

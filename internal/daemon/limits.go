@@ -23,27 +23,7 @@ const (
 const (
 	predecessorMax   = 2 * DrainMax // an earlier process releases its terms, and then drains
 	predecessorPause = 20 * time.Millisecond
-	openingPauseMax  = time.Second // between two looks at a new cluster that another voter opens
-	insideBytes      = 256 << 10   // in each direction of a connection within the process
-)
-
-// Of a listed voter that takes its seat again.
-const (
-	comebackPause, comebackPauseMax      = 100 * time.Millisecond, time.Second // between two questions to the others
-	comebackAskMax, leaveAskMax          = 1500 * time.Millisecond, 500 * time.Millisecond
-	comebackWarnAfter, comebackWarnEvery = 5 * time.Second, time.Minute
-)
-
-// Of a listed voter that follows its list.
-const (
-	membersAskMax = 4 * time.Second        // for a node that is in reach: ten round trips across the world
-	othersAskMax  = 300 * time.Millisecond // for further answers, once those are in that matter
-	askedMax      = 128                    // addresses in one survey: twice the members of a cluster
-	dialerLasts   = 10 * time.Second       // for how long a silent dialer forbids a founding; it would have dialed again
-	planWarnAfter = 5 * time.Minute        // a deploy has usually reached the next node by then
-	mergedAfter   = 30 * time.Second       // for a list without a voter; a hasty move has usually gone on by then
-	raiseMax      = 5 * time.Second        // for a raise of the tokens; another voter takes over after twice that
-	floorStep     = 100_000                // revisions between two writes of the floor: a tenth of a second of the date
+	insideBytes      = 256 << 10 // in each direction of a connection within the process
 )
 
 // How a process that may open only few files parts them: the log must always get

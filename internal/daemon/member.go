@@ -13,6 +13,7 @@ import (
 	"veche/internal/daemon/repair"
 	"veche/internal/daemon/server"
 	"veche/raft"
+	"veche/transport"
 	"veche/wal"
 )
 
@@ -38,22 +39,32 @@ type Member struct {
 	awaitedRestored atomic.Pointer[[]string] // see watchRestored
 	Asking          context.Context          // has what requests to other members need, and never ends
 
-	dialable     atomic.Pointer[host.Host] // host, for the transport, which runs before host is set
-	yield        sync.Once                 // of dialedByAnother
-	opened       <-chan struct{}           // closed once writes are taken
-	reconfigured chan struct{}             // has a value after the members have changed, or one has connected
+	dialable atomic.Pointer[host.Host] // host, for the transport, which runs before host is set
+	yield    sync.Once                 // of dialedByAnother
 
-	accession accession
-	listed    listedMember
+	extension Extension
 
 	announced io.Closer // to commands on this machine
 	ballast   []byte
-	// DialGRPC connects to the gRPC of an embedded server from within the process, and dialHTTP to its other routes.
+	// DialGRPC connects to the gRPC of an embedded server from within the process, and DialHTTP to its other routes.
 	DialGRPC, DialHTTP func(ctx context.Context, network, addr string) (net.Conn, error)
-
-	tunnels    context.Context // its end closes those of further processes
-	endTunnels context.CancelFunc
 
 	unsettle context.CancelFunc // ends settled
 	settled  sync.WaitGroup
+}
+
+// MadeDirectory reports whether this start has made the data directory, and has found no values in its place.
+func (m *Member) MadeDirectory() bool { return m.made && !m.hadValues }
+
+// IdlePorts opens the ports of a member that has stopped, so that something else can answer for it. peer lacks only the
+// functions that serve. http may be nil. The caller closes ports, also after an error.
+func (m *Member) IdlePorts() (peer transport.Config, http net.Listener, ports io.Closer, err error) {
+	open := new(closers)
+	l, err := m.cfg.listen(open, &predecessor{})
+	if err != nil {
+		return peer, nil, open, err
+	}
+	_ = l.client.Close() // so that clients try another member
+	peer = transport.Config{Self: m.Self, Boot: m.wal.Boot(), Listener: m.cfg.Platform.Port(l.peer), Keys: m.cfg.peerKeys}
+	return peer, l.http, open, nil
 }

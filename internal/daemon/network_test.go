@@ -227,3 +227,12 @@ func TestAutoTLS_KeepsItsCertificate(t *testing.T) {
 		m.Put("second start", "", 0)
 	})
 }
+
+// put writes a key once the cluster has a leader.
+func put(c *testbed.Cluster, conn *grpc.ClientConn, key string) {
+	c.Helper()
+	c.Await(func(ctx context.Context) error {
+		_, err := pb.NewKVClient(conn).Put(ctx, &pb.PutRequest{Key: []byte(key)})
+		return err
+	})
+}

@@ -13,7 +13,7 @@ const readyPause = 20 * time.Millisecond
 
 // MeansToVote reports whether this server has joined in order to vote.
 func (n *Node) MeansToVote() bool {
-	return n.m.cfg.Join != "" && !n.m.cfg.Learner || n.m.cfg.seat != nil
+	return n.m.cfg.Join != "" && !n.m.cfg.Learner || n.m.cfg.Assigned != nil
 }
 
 // noteReady waits until this member has caught up with a leader, so that writes can succeed, or until ctx ends.

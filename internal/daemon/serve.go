@@ -72,7 +72,7 @@ func serveOnce(ctx context.Context, cfg *Setup, log *slog.Logger, logs io.Writer
 	if signals != nil {
 		starting, started = signal.NotifyContext(ctx, syscall.SIGTERM, os.Interrupt)
 	}
-	s, err := StartMember(starting, cfg, log)
+	s, err := StartMember(starting, cfg, log, unextended)
 	interrupted := starting.Err() != nil
 	started()
 	switch {

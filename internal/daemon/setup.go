@@ -2,7 +2,6 @@ package daemon
 
 import (
 	"slices"
-	"time"
 
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/config"
@@ -30,11 +29,8 @@ type Setup struct {
 	AutoTiming bool
 	realtime   bool // this process has real-time priority
 
-	Placed *Origin // of the next start, if a cluster has just added this voter; may be nil
-	spent  string  // a folder with files that were set aside, which the next start deletes
-	listed *listedProcess
-
-	seat *Seat // nil unless an ephemeral candidate runs this server
+	Placed   *Origin     // of the next start, if a cluster has just added this voter; may be nil
+	Assigned *Assignment // may be nil
 
 	clientKeys, peerKeys *secure.Keys // from files or from --tls; nil without TLS
 }
@@ -44,7 +40,6 @@ func NewSetup(c *config.Config) *Setup {
 	s := &Setup{
 		Config: c, Name: c.Name, Found: c.Found, AdvertisePeer: c.AdvertisePeer, Peers: c.Peers, Seeds: c.Seeds,
 		MaxLogBytes: c.MaxLogBytes, SnapshotBytes: c.SnapshotBytes, ValuesInMemory: c.ValuesInMemory, AutoTiming: c.AutoTiming,
-		listed: &listedProcess{began: time.Now(), dialers: map[string]time.Time{}},
 	}
 	if c.Omitted != "" {
 		s.Peers = append(slices.Clone(c.Peers), config.Peer{Name: c.Name, Addr: c.Omitted})
@@ -59,3 +54,6 @@ func (c *Setup) chooseTiming() {
 	set := c.Given["election-timeout"] || c.Given["heartbeat"] || c.Given["auto-timing"]
 	c.AutoTiming = c.AutoTiming || c.realtime && !set && !c.LeaseReads
 }
+
+// isListed reports whether this is a voter with --peers.
+func (c *Setup) isListed() bool { return c.Mode().ListedVoter() }

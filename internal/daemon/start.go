@@ -54,12 +54,11 @@ type start struct {
 }
 
 // StartMember opens the ports and the data directory and starts all parts of a server. The
-// error is a sentence about what to change; then nothing is left open.
-func StartMember(ctx context.Context, cfg *Setup, log *slog.Logger) (*Member, error) {
-	m := &Member{cfg: cfg, Log: log, Served: make(chan error, 1), reconfigured: make(chan struct{}, 1), announced: io.NopCloser(nil)}
-	m.listed.met, m.listed.surveyed = make(chan struct{}, 1), make(chan struct{})
-	m.listed.foreign = make(chan string, 1)
-	m.tunnels, m.endTunnels = context.WithCancel(context.Background())
+// error is a sentence about what to change; then nothing is left open. A start may begin anew, and calls
+// extend for each attempt.
+func StartMember(ctx context.Context, cfg *Setup, log *slog.Logger, extend func(*Member) Extension) (*Member, error) {
+	m := &Member{cfg: cfg, Log: log, Served: make(chan error, 1), announced: io.NopCloser(nil)}
+	m.extension = extend(m)
 	s := &start{Member: m, ctx: cfg.Platform.Context(ctx), progress: logProgress(log), journal: server.NewJournal(), peers: new(peerMetrics)}
 	for _, step := range []func() error{
 		s.settleRestore,
@@ -75,7 +74,7 @@ func StartMember(ctx context.Context, cfg *Setup, log *slog.Logger) (*Member, er
 		s.regroup,
 		s.divideResources,
 		s.openLog,
-		s.prepareListed,
+		s.prepareExtension,
 		s.openValues,
 		s.decideFounding,
 		s.startHost,
@@ -83,7 +82,7 @@ func StartMember(ctx context.Context, cfg *Setup, log *slog.Logger) (*Member, er
 	} {
 		if err := step(); err != nil {
 			if s.open.closeAll(); errors.Is(err, errBegun) {
-				return StartMember(ctx, cfg, log)
+				return StartMember(ctx, cfg, log, extend)
 			}
 			return nil, err
 		}
@@ -107,8 +106,8 @@ func (s *start) refuseEtcdData() error {
 
 func (s *start) openPorts() (err error) {
 	s.before = s.cfg.predecessor(s.ctx, s.Log)
-	if s.cfg.seat != nil {
-		s.listeners = s.cfg.seat.listeners()
+	if s.cfg.Assigned != nil {
+		s.listeners = s.cfg.Assigned.listeners()
 		return nil
 	}
 	s.listeners, err = s.cfg.listen(&s.open, s.before)
@@ -178,7 +177,7 @@ func (s *start) openLog() error {
 	err := s.before.await(func() (err error) {
 		s.wal, err = s.cfg.openLog(s.fs, s.origin, wal.Options{
 			SegmentBytes: sizes.Segment, Random: datadir.Random64, Boot: datadir.BootNow(), Salvage: true, Clock: sinceNow(),
-			Loaded: loadLog(s.limit, s.cfg.DataDir), Disposable: s.cfg.seat != nil,
+			Loaded: loadLog(s.limit, s.cfg.DataDir), Disposable: s.cfg.Assigned != nil,
 		}, s.Log)
 		return err
 	})
@@ -274,9 +273,8 @@ func (s *start) startHost() (err error) {
 // startServer prepares the server that answers clients.
 func (s *start) startServer() (err error) {
 	s.node = s.newNode()
-	s.opened = s.node.opened
 	s.Server, err = server.New(server.Config{
-		Node: s.node,
+		Node: s.extension.Wrap(s.node),
 		Self: s.Self, Name: s.cfg.Name, Client: s.listeners.client, HTTP: s.listeners.http, ProbesOnly: s.cfg.ProbesOnly(), Keys: s.cfg.clientKeys,
 		Peer: s.listeners.requests, PeerKeys: s.cfg.peerKeys, DialPeer: s.Guard.Dial, PermitPeer: s.Guard.Permit, NoLifeLanes: !s.cfg.LifeLanes,
 		ClientConns: s.shares.clients, HTTPConns: s.shares.http, RequestBytes: int(s.cfg.RequestBytes), Memory: s.cfg.Platform.Memory,
@@ -305,24 +303,15 @@ func (s *start) startTasks() {
 	m, cfg, o, node, limit, log := s.Member, s.cfg, s.origin, s.node, s.limit, s.Log // they must not keep s
 	var settling context.Context
 	settling, m.unsettle = context.WithCancel(cfg.Platform.Context(context.Background()))
-	if cfg.seat == nil {
+	if cfg.Assigned == nil {
 		m.settled.Go(func() { m.settle(settling, cfg, o) })
-	}
-	if cfg.Mode().Opens() {
-		m.settled.Go(func() { node.open(settling) })
 	}
 	m.settled.Go(func() { m.noteReady(settling) })
 	m.settled.Go(func() { node.age.keep(settling, m.Host) })
 	m.settled.Go(func() { m.watchRestored(settling) })
 	m.settled.Go(func() { m.keepFilesFitting(settling) })
-	if cfg.isListed() {
-		m.settled.Go(func() { node.followList(settling) })
-	}
-	if cfg.isListed() && cfg.Mode().Lone() {
-		m.settled.Go(func() { m.judgeDialers(settling) })
-	}
-	if cfg.servesClientsAtPeerPort() {
-		m.settled.Go(func() { node.watchTokens(settling) })
+	for _, task := range m.extension.Tasks() {
+		m.settled.Go(func() { task(settling) })
 	}
 	cfg.watchKeys(settling, &m.settled)
 	if cfg.Platform.Memory == 0 {
@@ -332,7 +321,7 @@ func (s *start) startTasks() {
 
 // announce tells commands on this machine, the log and systemd that the member serves.
 func (s *start) announce() {
-	if s.cfg.AdvertiseClient != "" && s.cfg.seat == nil && s.cfg.Platform.Network == nil {
+	if s.cfg.AdvertiseClient != "" && s.cfg.Assigned == nil && s.cfg.Platform.Network == nil {
 		s.announced = cli.Announce(endpoint.First(s.cfg.AdvertiseClient))
 	}
 	if !s.ready || s.Host.Err() != nil {
@@ -363,3 +352,6 @@ func (c *closers) closeAll() {
 		x.Close()
 	}
 }
+
+// Close is closeAll.
+func (c *closers) Close() error { c.closeAll(); return nil }

@@ -16,11 +16,11 @@ import (
 	"github.com/spf13/pflag"
 	"google.golang.org/grpc"
 
-	"veche/internal/daemon"
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/config"
 	"veche/internal/elect/further"
 	"veche/internal/elect/steward"
+	"veche/internal/elect/voter"
 	"veche/internal/rules/election"
 	"veche/internal/service/api"
 	"veche/internal/sys/process"
@@ -348,7 +348,7 @@ func (e *electCall) setName(fs *pflag.FlagSet) {
 }
 
 func startLocal(context.Context) (steward.Voter, *grpc.ClientConn, error) {
-	l, err := daemon.StartLocal()
+	l, err := voter.StartLocal()
 	if err != nil {
 		return nil, nil, err
 	}
@@ -464,7 +464,7 @@ func (e *electCall) checkVoter(fs *pflag.FlagSet) (err error) {
 		return nil
 	}
 	e.Voter = func(ctx context.Context) (steward.Voter, *grpc.ClientConn, error) {
-		v, err := daemon.Embed(ctx, &e.voter, e.Log)
+		v, err := voter.Embed(ctx, &e.voter, e.Log)
 		if err != nil {
 			return nil, nil, err
 		}

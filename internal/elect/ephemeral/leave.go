@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"veche/internal/daemon"
+	"veche/internal/elect/voter"
 	"veche/internal/rules/founding/diskless"
 	"veche/raft"
 )
@@ -29,7 +29,7 @@ func (n *Node) Leave(told time.Time, hasty func() bool) {
 	farewell.Wait()
 
 	var sole raft.NodeID
-	var server *daemon.Seated
+	var server *voter.Seated
 	n.step(func(diskless.Time) { // it ends the server, which must not outlast the port
 		sole, server = n.rules.Sole(), n.seat.server
 		n.stop()

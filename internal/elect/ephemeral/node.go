@@ -10,9 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"veche/internal/daemon"
 	"veche/internal/daemon/config"
 	"veche/internal/elect/gate"
+	"veche/internal/elect/voter"
 	"veche/internal/rules/founding/diskless"
 	"veche/internal/rules/founding/witness"
 	"veche/internal/sys/lazytimer"
@@ -42,7 +42,7 @@ type Node struct {
 	checked atomic.Bool // it has passed once, or there is none
 	broken  atomic.Bool // the command has failed at every start so far
 
-	serving atomic.Pointer[daemon.Seated] // seat.server, for the steward, which must not wait for mu
+	serving atomic.Pointer[voter.Seated] // seat.server, for the steward, which must not wait for mu
 
 	crowd atomic.Int64 // countCrowd, as of the latest step
 

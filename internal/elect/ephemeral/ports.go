@@ -11,9 +11,9 @@ import (
 	"syscall"
 	"time"
 
-	"veche/internal/daemon"
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/config"
+	"veche/internal/elect/voter"
 	"veche/internal/sys/endpoint"
 	"veche/transport"
 )
@@ -71,7 +71,7 @@ func (p *ports) close() {
 }
 
 // openOutlets sets a seat's listeners to new outlets.
-func (p *ports) openOutlets(seat *daemon.Seat) {
+func (p *ports) openOutlets(seat *voter.Seat) {
 	o := &outlets{peer: newOutlet(p.peer.Addr()), client: newOutlet(p.peer.Addr()), http: map[net.Listener]*outlet{}}
 	var http []endpoint.Port
 	for l, port := range p.all {

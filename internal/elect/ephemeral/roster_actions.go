@@ -5,8 +5,8 @@ import (
 	"errors"
 	"time"
 
-	"veche/internal/daemon"
 	"veche/internal/elect/kube"
+	"veche/internal/elect/voter"
 	"veche/internal/rules/founding/diskless"
 	"veche/internal/rules/founding/roster"
 	"veche/internal/rules/founding/witness"
@@ -178,7 +178,7 @@ func (c *clerk) passLeadership() {
 
 // close ends the clerk after run has returned. It records that the last voter has stopped, if that was
 // this one, so that the next founder need not wait.
-func (c *clerk) close(last raft.NodeID, server *daemon.Seated) {
+func (c *clerk) close(last raft.NodeID, server *voter.Seated) {
 	defer c.api.Close()
 	if last == 0 || server == nil {
 		return

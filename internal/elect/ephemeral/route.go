@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"veche/internal/daemon/sharedport"
+	"veche/internal/elect/sharedport"
 	"veche/internal/sys/endpoint"
 	"veche/internal/sys/network"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"veche/internal/daemon"
+	"veche/internal/elect/voter"
 	"veche/internal/rules/founding/diskless"
 	"veche/raft"
 )
@@ -18,7 +18,7 @@ import (
 type seat struct {
 	home    *home
 	taken   *diskless.Seat // whose data are in home; may be nil
-	server  *daemon.Seated
+	server  *voter.Seated
 	cramped bool       // the latest server has lacked disk space
 	stopped chan error // of a server that has outlasted stopMax; else nil
 }
@@ -106,10 +106,10 @@ func (n *Node) reconcile() bool {
 func (n *Node) startServer() bool {
 	s := &n.seat
 	self, _ := s.taken.Config.Member(s.taken.ID)
-	given := daemon.Seat{Seat: *s.taken, Dir: s.dir(), Addr: self.PeerAddr, Keys: n.keys, Changed: n.wake}
+	given := voter.Seat{Seat: *s.taken, Dir: s.dir(), Addr: self.PeerAddr, Keys: n.keys, Changed: n.wake}
 	given.RecordTTL, given.Witness = n.clerk.recordTTL, n.clerk.newCover()
 	n.ports.openOutlets(&given)
-	server, err := daemon.TakeSeat(n.ctx, n.cfg, given, daemon.Lower(n.log, isRoutine))
+	server, err := voter.TakeSeat(n.ctx, n.cfg, given, voter.Lower(n.log, isRoutine))
 	if err != nil {
 		n.ports.closeOutlets()
 		n.log.Error("this candidate cannot run a voter", "err", err)
@@ -140,7 +140,7 @@ func (n *Node) stopServer() (failed bool) {
 }
 
 // change changes the members in a term, and reports whether that has succeeded.
-func (n *Node) change(ctx context.Context, server *daemon.Seated, term raft.Term, before *raft.Configuration, changes []raft.Change) bool {
+func (n *Node) change(ctx context.Context, server *voter.Seated, term raft.Term, before *raft.Configuration, changes []raft.Change) bool {
 	ctx, cancel := context.WithTimeout(ctx, changeMax)
 	defer cancel()
 	if err := server.Change(ctx, term, changes); err != nil {

@@ -3,7 +3,7 @@ package ephemeral
 import (
 	"net/http"
 
-	"veche/internal/daemon/sharedport"
+	"veche/internal/elect/sharedport"
 	"veche/internal/rules/founding/diskless"
 	"veche/internal/rules/sharing"
 )

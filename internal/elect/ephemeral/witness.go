@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"veche/internal/daemon"
+	"veche/internal/elect/voter"
 	"veche/internal/rules/founding/diskless"
 	"veche/internal/rules/founding/witness"
 	"veche/internal/service/api"
@@ -34,14 +34,14 @@ type cover struct {
 	until atomic.Int64
 }
 
-// Covers implements daemon.Witness.
+// Covers implements voter.Witness.
 func (v *cover) Covers() bool { return int64(v.c.now()) < v.until.Load() }
 
-// Report implements daemon.Witness.
+// Report implements voter.Witness.
 func (v *cover) Report() *api.WitnessReport { return v.c.Witness() }
 
 // newCover returns the cover of a server that is about to start. The caller holds mu.
-func (c *clerk) newCover() daemon.Witness {
+func (c *clerk) newCover() voter.Witness {
 	c.hold.cover = &cover{c: c}
 	c.hold.cover.until.Store(int64(c.rules.CoveredUntil()))
 	return c.hold.cover

@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"time"
 
-	"veche/internal/daemon/sharedport"
 	"veche/internal/elect/ephemeral"
+	"veche/internal/elect/sharedport"
 	"veche/internal/rules/founding/restored"
 	"veche/internal/rules/sharing"
 	"veche/internal/sys/secure"

@@ -3,7 +3,7 @@ package further
 import (
 	"time"
 
-	"veche/internal/daemon/sharedport"
+	"veche/internal/elect/sharedport"
 )
 
 const (

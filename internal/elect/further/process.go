@@ -11,9 +11,9 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/config"
-	"veche/internal/daemon/sharedport"
 	"veche/internal/elect/etcdclient"
 	"veche/internal/elect/gate"
+	"veche/internal/elect/sharedport"
 	"veche/internal/rules/sharing"
 	"veche/internal/sys/secure"
 	"veche/wal"

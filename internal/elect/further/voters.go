@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"veche/internal/daemon/config"
-	"veche/internal/daemon/sharedport"
 	"veche/internal/elect/etcdclient"
+	"veche/internal/elect/sharedport"
 	"veche/internal/rules/sharing"
 	"veche/internal/service/api"
 	"veche/internal/service/lifelane"

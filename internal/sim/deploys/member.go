@@ -44,7 +44,7 @@ func (d *disk) write(x *raft.Write) {
 	d.Commit = x.Commit
 }
 
-// member is the server of a Seat, as package daemon assembles it.
+// member is the server of a Seat, as package voter assembles it.
 type member struct {
 	c               *candidate
 	seat            *diskless.Seat
@@ -117,7 +117,7 @@ func startMember(c *candidate) *member {
 	return m
 }
 
-// state returns what daemon.Seated.State does. Its memory is used again.
+// state returns what voter.Seated.State does. Its memory is used again.
 func (m *member) state() diskless.Local {
 	core, now := m.group.Core(), raft.Time(m.c.now())
 	core.FillStatus(&m.status)
