@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 
 	"veche/host"
-	"veche/internal/consensus/capacity"
 	"veche/internal/state/store"
 	"veche/raft"
 )
@@ -157,43 +156,6 @@ func (s *Service) IsMember(id uint64) bool {
 	st := s.State()
 	_, found := st.Config.Member(raft.NodeID(id))
 	return found
-}
-
-// propose replicates a command of the actor of ctx, and returns the store's result and the term in
-// which it was committed. The store checks the rights.
-//
-// While authentication is disabled the command names no actor, so that older members can apply it.
-// If it is enabled meanwhile, the store refuses the command as anonymous, and it is sent again.
-func (s *Service) propose(ctx context.Context, command []byte) (*store.Result, raft.Term, error) {
-	return s.write(ctx, command, capacity.Growth{})
-}
-
-// write is propose for a command that may grow the store by some bytes.
-func (s *Service) write(ctx context.Context, command []byte, growth capacity.Growth) (*store.Result, raft.Term, error) {
-	if len(command) > s.cfg.RequestBytes {
-		return nil, 0, host.ErrTooLarge
-	}
-	return s.replicateAs(ctx, command, growth)
-}
-
-// proposeOwn is propose for a command of this server itself, to which the limit for requests does not apply.
-func (s *Service) proposeOwn(command []byte) (*store.Result, raft.Term, error) {
-	return s.replicateAs(s.cfg.Running, command, capacity.Growth{})
-}
-
-// replicateAs replicates a command with the actor of ctx.
-func (s *Service) replicateAs(ctx context.Context, command []byte, growth capacity.Growth) (*store.Result, raft.Term, error) {
-	who := actorOf(ctx)
-	if !s.Auth().Enabled && !who.Guest {
-		res, term, err := s.replicate(ctx, command, growth)
-		if err != store.ErrUserEmpty {
-			return res, term, err
-		}
-	}
-	if err := s.permit(ctx, who, store.Rights.Identified); err != nil { // strangers write nothing to the log
-		return nil, 0, err
-	}
-	return s.replicate(ctx, store.EncodeAs(who, command), growth)
 }
 
 // permitRenewal checks the right to write all keys of a lease. Renewals of many actors share one
