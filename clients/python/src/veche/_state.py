@@ -7,59 +7,17 @@ import threading
 from collections import OrderedDict
 from collections.abc import Callable
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, TypeVar
+from typing import TypeVar
 
 from ._calls import Calls
 from ._deploy import Deploy
 from ._errors import Busy, Closed, Error
+from ._link import Entry, Link
 from ._log import Log
 from ._ready import CLOSED, Probes
 from ._signal import Flag, Signal
 
-if TYPE_CHECKING:
-    from ._link import Held, Link
-
 T = TypeVar("T")
-
-
-@dataclass(eq=False)
-class Entry:
-    """The wish of one thread or task for a place in a queue."""
-
-    state: State
-    line: tuple[str, ...]  # campaign, compete or join, the name, and the further words
-    thread: int
-    task: object  # the asyncio task that has asked, or None
-    blocking: bool  # its wait blocks the thread
-    hasty: bool  # it waits for no other candidate
-    attempt: str = ""  # the number of its latest try
-    link: Link | None = None  # to which the line was last sent, unless that refused it
-    held: Held | None = None  # from elected to done
-    joined: bool = False
-    error: Error | TimeoutError | None = None  # why it is to leave
-    guard: object = None  # makes it leave at the end of its block
-    changed: Signal = field(default_factory=Signal)
-
-    @property
-    def leads(self) -> bool:
-        return self.line[0] != "join"
-
-    def send(self) -> None:
-        self.link = self.state.link
-        self.state.send(*self.line)
-        if self.hasty and self.link:
-            self.link.attempt(self)
-
-    def hinders(self, other: Entry) -> bool:
-        """Report whether an earlier entry could never leave while this one waits."""
-        return self.thread == other.thread and (self.blocking or other.task in (None, self.task))
-
-    def cancel(self, why: Error | TimeoutError) -> None:
-        """End the wait, or tell the job to end. Its term is still extended."""
-        self.error = self.error or why
-        if self.held:
-            self.held.ended.set()
-        self.changed.notify()
 
 
 @dataclass(eq=False)
@@ -154,7 +112,7 @@ class State:
         self.link = link
         for entry in list(self.entries.values()):
             if not entry.held and not entry.error:
-                entry.send()
+                entry.send(self.link)
         for line in list(self.topics):
             link.process.send(*line)
         self.inquiries.notify()
@@ -165,7 +123,7 @@ class State:
         first = self.entries.get(name)
         if not first:
             self.entries[name] = entry
-            entry.send()
+            entry.send(self.link)
             return
         if not (first.leads and entry.leads):
             raise RuntimeError(f"this steward is already in the queue {name!r}")
@@ -201,7 +159,7 @@ class State:
         self._stop_waiting(heir)
         self.entries[name] = heir
         if not heir.link and not heir.error:
-            heir.send()  # behind the other processes
+            heir.send(self.link)  # behind the other processes
 
     def _stop_waiting(self, entry: Entry) -> None:
         if line := self.waiting.get(entry.line[1]):

@@ -9,9 +9,9 @@ import time
 from collections.abc import Mapping, Sequence
 
 from . import _exit, _fork, _overdue, _stderr, _uwsgi
+from ._dispatcher import Dispatcher
 from ._errors import Error, Refused
 from ._fork import stay_in
-from ._link import Link
 from ._log import FLUSH_MAX
 from ._process import Process
 from ._ready import Failures
@@ -149,7 +149,7 @@ class Supervisor:
             process = Process(self._command, {**self._variables, **handed}, self._stderr)
         except (OSError, ValueError, TypeError) as error:
             return Error(f"cannot start the steward (set program or VECHE_PROGRAM): {error}")
-        link = Link(self.state, process, self._ends_itself)
+        link = Dispatcher(self.state, process, self._ends_itself)
         try:
             with self.state.lock:
                 wanted = not self.state.closing.is_set()

@@ -15,6 +15,7 @@ from . import _line
 from ._errors import Deposed, OutcomeUnknown
 from ._link import Held, Request, now
 from ._programs import Args
+from ._state import State
 
 T = TypeVar("T")
 
@@ -22,8 +23,8 @@ T = TypeVar("T")
 class Term:
     """The time during which one job is the master of an election."""
 
-    def __init__(self, held: Held) -> None:
-        self._held, self._state = held, held.link.state
+    def __init__(self, state: State, held: Held) -> None:
+        self._state, self._held = state, held
 
     def __repr__(self) -> str:
         return f"<veche.Term {self._held.entry.line[1]!r} token={self.token}>"
