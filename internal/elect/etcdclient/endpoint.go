@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/codes"
@@ -15,6 +16,7 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/rules/election"
+	"veche/internal/service/api"
 	"veche/internal/sys/network"
 	"veche/internal/sys/secure"
 )
@@ -123,10 +125,23 @@ func (e *endpoint) hangUpIfSilent(since time.Time) {
 // hangUpIfReferred closes a connection whose member tells its clients to ask another one. The address may be a
 // balancer's, and a member of an earlier release keeps its connections.
 func (e *endpoint) hangUpIfReferred(err error) {
-	referred := status.Code(err) == codes.Unavailable && strings.Contains(status.Convert(err).Message(), "another member")
-	if s := e.socket.Load(); referred && s != nil && time.Since(s.began) >= retryMax {
+	if s := e.socket.Load(); isReferral(err) && s != nil && time.Since(s.began) >= retryMax {
 		s.Close()
 	}
+}
+
+// unmarkedReferral ends the referrals of the release e475cb19, which have no details.
+const unmarkedReferral = "; ask another member"
+
+// isReferral reports whether an error says that the client should go on at another member.
+func isReferral(err error) bool {
+	s := status.Convert(err)
+	for _, detail := range s.Details() {
+		if info, ok := detail.(*errdetails.ErrorInfo); ok && info.Domain == api.ErrorDomain {
+			return info.Reason == api.Referred
+		}
+	}
+	return s.Code() == codes.Unavailable && strings.HasSuffix(s.Message(), unmarkedReferral)
 }
 
 // refuses reports whether an error will come again until an operator acts.

@@ -15,6 +15,8 @@ import (
 
 	"veche/internal/dev/memnet"
 	"veche/internal/dev/testenv"
+	"veche/internal/protocols/etcdapi"
+	"veche/internal/service"
 	"veche/internal/sys/network"
 )
 
@@ -38,9 +40,13 @@ func withOneEndpoint(ctx context.Context, t *testing.T, addr string, patience ti
 // Goal: a client behind one address leaves a member that refers it to the others and keeps the connection, at most once
 // a second. Method: the first three connections lead to that member.
 func TestEndpoint_ConnectsAnewIfReferred(t *testing.T) {
-	for text, want := range map[string]int32{
-		"veche: this member is stuck: its state machine has made no progress for 3 s; ask another member": 4,
-		"etcdserver: no leader": 1,
+	const ofLastRelease = "veche: this member is stuck: its state machine has made no progress for 3 s; ask another member"
+	reworded := status.Convert(etcdapi.ClientError(&service.AwayError{})).Proto()
+	reworded.Message = "veche: go elsewhere"
+	for refusal, want := range map[error]int32{
+		status.ErrorProto(reworded):                              4,
+		status.Error(codes.Unavailable, ofLastRelease):           4,
+		status.Error(codes.Unavailable, "etcdserver: no leader"): 1,
 	} {
 		testenv.Bubble(t, func(t *testing.T) {
 			on := memnet.Loopback(t)
@@ -53,7 +59,7 @@ func TestEndpoint_ConnectsAnewIfReferred(t *testing.T) {
 				t.Cleanup(server.Stop)
 				return l.Addr().String()
 			}
-			stuck, sound := serve(status.Error(codes.Unavailable, text)), serve(nil)
+			stuck, sound := serve(refusal), serve(nil)
 			var dials atomic.Int32
 			ctx := network.WithDial(t.Context(), func(ctx context.Context, kind, addr string) (net.Conn, error) {
 				if dials.Add(1) > 3 {
@@ -70,7 +76,7 @@ func TestEndpoint_ConnectsAnewIfReferred(t *testing.T) {
 				return pb.NewKVClient(conn).Txn(ctx, &pb.TxnRequest{})
 			})
 			if took := time.Since(began); dials.Load() != want || (err == nil) != (want > 1) || took < 3*time.Second {
-				t.Errorf("%s: %v after %v and %d connections", text, err, took, dials.Load())
+				t.Errorf("%s: %v after %v and %d connections", refusal, err, took, dials.Load())
 			}
 		})
 	}

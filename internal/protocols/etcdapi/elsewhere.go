@@ -7,6 +7,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	"google.golang.org/genproto/googleapis/rpc/errdetails"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/health/grpc_health_v1"
@@ -26,8 +27,13 @@ type referral struct{ why error }
 
 func (r referral) Error() string { return r.GRPCStatus().String() }
 
-func (r referral) GRPCStatus() *status.Status {
-	return status.New(codes.Unavailable, "veche: "+r.why.Error())
+func (r referral) GRPCStatus() *status.Status { return sendingAway("veche: " + r.why.Error()) }
+
+// sendingAway returns an error after which a steward connects to another member.
+func sendingAway(text string) *status.Status {
+	detail := &errdetails.ErrorInfo{Domain: api.ErrorDomain, Reason: api.Referred}
+	marked, _ := status.New(codes.Unavailable, text).WithDetails(detail) // fails only for the code OK
+	return marked
 }
 
 // errElsewhere is the only text after which etcd's Go client sends a write to its next endpoint.

@@ -5,8 +5,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"veche/internal/service"
 	"veche/internal/sys/lazytimer"
@@ -56,7 +54,7 @@ func (p *pending) dismiss(method string, why error) {
 	if isWrite(method) && stays(p.ctx, method) {
 		grace = writeGrace
 	}
-	err := status.Errorf(codes.Unavailable, "veche: the outcome of the request is unknown: %v", why)
+	err := sendingAway("veche: the outcome of the request is unknown: " + why.Error()).Err()
 	late := time.AfterFunc(grace, func() { answerBlocked(p.ctx, err) })
 	context.AfterFunc(p.ctx, func() { late.Stop() })
 }
