@@ -5,11 +5,11 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"time"
 
 	"veche/host"
 	"veche/internal/service/watch"
 	"veche/internal/state/store"
+	"veche/internal/sys/sleep"
 )
 
 // A claim is the key of a client in the queue for a lock or an election. As in etcd's own
@@ -264,7 +264,7 @@ func (c *claim) confirm(ctx context.Context) error {
 		case err != nil && !temporary(err):
 			return err
 		case err != nil:
-			pauseFor(ctx, claimRetry)
+			sleep.For(ctx, claimRetry)
 			continue
 		case own != nil && own.ModRevision == c.written:
 			c.held = c.s.Header(rev, 0)
@@ -293,14 +293,6 @@ func (c *claim) leave() {
 		if !temporary(err) || c.written == 0 || c.s.cfg.Running.Err() != nil {
 			return
 		}
-		pauseFor(c.s.cfg.Running, claimRetry)
-	}
-}
-
-// pauseFor waits for a time, or until ctx ends.
-func pauseFor(ctx context.Context, d time.Duration) {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
+		sleep.For(c.s.cfg.Running, claimRetry)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"veche/internal/dev/testenv"
 	"veche/internal/service/watch"
 	"veche/internal/state/store"
+	"veche/internal/sys/sleep"
 )
 
 // Goal: a request does not lose its lock to an earlier one with the same lease whose client
@@ -74,7 +75,7 @@ func TestLock_TooLateForTheAnswer(t *testing.T) {
 		s, n := newService(t)
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()
-		n.wait = sync.OnceFunc(func() { pauseFor(ctx, 2*time.Second-answerMargin/2) })
+		n.wait = sync.OnceFunc(func() { sleep.For(ctx, 2*time.Second-answerMargin/2) })
 		if c, err := s.Acquire(ctx, []byte("l"), nil, 0, nil); err == nil {
 			t.Errorf("%s has the lock", c.Key)
 		}

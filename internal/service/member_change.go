@@ -8,6 +8,7 @@ import (
 
 	"veche/host"
 	"veche/internal/service/api"
+	"veche/internal/sys/sleep"
 	"veche/raft"
 )
 
@@ -264,7 +265,7 @@ func (s *Service) transferAsLeader(ctx context.Context, q *api.TransferRequest) 
 			}
 			// Leadership may have moved by itself while the disks were tested.
 			for st = s.State(); st.KnownLeader() == 0 && st.Role != raft.Leader; st = s.State() {
-				if pauseFor(ctx, changeRetryPause); ctx.Err() != nil {
+				if sleep.For(ctx, changeRetryPause); ctx.Err() != nil {
 					return nil, ErrTimeout
 				}
 			}

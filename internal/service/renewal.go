@@ -11,6 +11,7 @@ import (
 	"veche/host"
 	"veche/internal/rules/leases"
 	"veche/internal/state/store"
+	"veche/internal/sys/sleep"
 	"veche/raft"
 )
 
@@ -264,7 +265,7 @@ func (s *Service) renewByRead(r *Renewal) error {
 func (s *Service) despiteOverload(renew func() error) error {
 	err := renew()
 	for tries := 1; errors.Is(err, host.ErrOverloaded) && tries < renewTries; tries++ {
-		pauseFor(s.cfg.Running, renewRetry)
+		sleep.For(s.cfg.Running, renewRetry)
 		err = renew()
 	}
 	return err

@@ -10,6 +10,7 @@ import (
 
 	"veche/internal/dev/testenv"
 	"veche/internal/state/store"
+	"veche/internal/sys/sleep"
 )
 
 // commitTime is how long a command of runRenewals takes.
@@ -25,7 +26,7 @@ func runRenewals(t *testing.T) (*renewals, *atomic.Int64) {
 	running.Go(func() {
 		r.run(t.Context(), func(batch *Renewal) {
 			commands.Add(1)
-			if pauseFor(t.Context(), commitTime); batch.ids[0] == 0 {
+			if sleep.For(t.Context(), commitTime); batch.ids[0] == 0 {
 				<-t.Context().Done()
 			}
 			close(batch.done)
@@ -82,7 +83,7 @@ func TestRenewals_LoadIsBatched(t *testing.T) {
 						t.Errorf("%d a second: a renewal took %v", c.rate, took)
 					}
 				})
-				pauseFor(t.Context(), time.Second/time.Duration(c.rate))
+				sleep.For(t.Context(), time.Second/time.Duration(c.rate))
 			}
 			all.Wait()
 			if n := commands.Load(); n > 10*c.commands {
@@ -104,7 +105,7 @@ func TestRenewals_PassOneThatIsStuck(t *testing.T) {
 		}
 		for range 2 * renewalsMax {
 			_, _ = r.add(t.Context(), 0)
-			pauseFor(t.Context(), 2*renewEvery)
+			sleep.For(t.Context(), 2*renewEvery)
 		}
 		if n := commands.Load(); n != renewalsMax+1 {
 			t.Errorf("%d commands, of which one has ended", n)
@@ -122,9 +123,9 @@ func TestRenewals_ByReadAreBatchedUnderStrain(t *testing.T) {
 			before := reads.Load()
 			for id := range store.Lease(250) {
 				_, _ = r.add(t.Context(), id+1)
-				pauseFor(t.Context(), 4*time.Millisecond)
+				sleep.For(t.Context(), 4*time.Millisecond)
 			}
-			pauseFor(t.Context(), strainLasts-time.Second)
+			sleep.For(t.Context(), strainLasts-time.Second)
 			return reads.Load() - before
 		}
 		quick, slow, later := inASecond(renewSlow), inASecond(renewSlow+1), inASecond(0)
@@ -141,9 +142,9 @@ func TestRenewals_ByReadOutlastAShortLoss(t *testing.T) {
 		r.byRead.Store(true)
 		for range 200 {
 			_, _ = r.add(t.Context(), 0)
-			pauseFor(t.Context(), time.Millisecond)
+			sleep.For(t.Context(), time.Millisecond)
 		}
-		pauseFor(t.Context(), 2*renewEvery)
+		sleep.For(t.Context(), 2*renewEvery)
 		if n := reads.Load(); n < renewalsUnpaced || n >= renewalsMax {
 			t.Fatalf("%d reads are under way", n)
 		}

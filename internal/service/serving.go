@@ -8,6 +8,7 @@ import (
 
 	"veche/host"
 	"veche/internal/consensus/progress"
+	"veche/internal/sys/sleep"
 )
 
 // A member sends its clients to the others while it lacks room, and while it is away (see progress.Verdict).
@@ -76,7 +77,7 @@ func (s *Service) AwaitLevel(ctx context.Context, hurry bool) {
 // AwaitCatchUp holds a request for as long as this member is away.
 func (s *Service) AwaitCatchUp(ctx context.Context) {
 	for s.cfg.Node.Brief().Away {
-		if pauseFor(ctx, statusEvery); ctx.Err() != nil || s.cfg.Running.Err() != nil {
+		if sleep.For(ctx, statusEvery); ctx.Err() != nil || s.cfg.Running.Err() != nil {
 			return
 		}
 	}

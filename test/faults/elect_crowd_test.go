@@ -13,7 +13,7 @@ import (
 
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
-	"veche/internal/local/cluster"
+	"veche/internal/sys/sleep"
 )
 
 // Goal: stewards that come back do not overload slow servers so much that new terms end. Method: 5,000
@@ -50,7 +50,7 @@ func TestElect_ScaleOnSlowServers(t *testing.T) {
 	go func() { used <- throttle(ctx, share, servers...) }()
 	testenv.Check(t, await("all elections are held again", 2*electHang, all.hold(t, processes*each)))
 	took := time.Since(began)
-	cluster.Pause(ctx, after)
+	sleep.For(ctx, after)
 	stop()
 	got := float64(<-used) / float64(time.Since(began))
 	if _, ended := all.count(t); ended != before || *electScale != 0 && got > 1.1*share {
@@ -87,12 +87,12 @@ func throttle(ctx context.Context, share float64, pids ...int) time.Duration {
 			signal(syscall.SIGCONT)
 		}
 		for used() < allowed && time.Now().Before(end) {
-			cluster.Pause(ctx, look)
+			sleep.For(ctx, look)
 		}
 		if used() >= allowed {
 			signal(syscall.SIGSTOP)
 		}
-		cluster.Pause(ctx, time.Until(end))
+		sleep.For(ctx, time.Until(end))
 	}
 	return used() - first
 }

@@ -15,7 +15,7 @@ import (
 	"veche/internal/dev/child"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
-	"veche/internal/local/cluster"
+	"veche/internal/sys/sleep"
 )
 
 var electScale = flag.Duration("elect-scale", 0, "give TestElect_Scale 10,000 elections in 100 processes, with this TTL")
@@ -50,7 +50,7 @@ func TestElect_Scale(t *testing.T) {
 		processes*each, processes, ttl, load[0], load[1], load[2], load[3], load[4])
 
 	leader.Kill()
-	cluster.Pause(t.Context(), ttl+ttl/10)
+	sleep.For(t.Context(), ttl+ttl/10)
 	if next := c.Settle(others...).Status().Term; next <= old {
 		t.Fatalf("Raft's term is %d after %d", next, old)
 	}
@@ -92,7 +92,7 @@ func loads(t *testing.T, over time.Duration, groups ...[]int) []float64 {
 		}
 	}
 	add(-1)
-	cluster.Pause(t.Context(), over)
+	sleep.For(t.Context(), over)
 	add(1)
 	return percent
 }

@@ -11,7 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"veche/internal/local/cluster"
+	"veche/internal/sys/sleep"
 )
 
 const (
@@ -55,7 +55,7 @@ func holdLock(ctx context.Context, parameters string) error {
 			_ = conn.Conn().Close() // that releases the lock, if the server learns of it
 			fmt.Println(err)
 		}
-		cluster.Pause(ctx, lockRetry)
+		sleep.For(ctx, lockRetry)
 	}
 	return nil
 }
@@ -67,12 +67,12 @@ func workUnderLock(ctx context.Context, conn *pgconn.PgConn, run int) (err error
 	ctx, end := context.WithCancel(ctx)
 	defer end()
 	job.Go(func() {
-		for ; ctx.Err() == nil; cluster.Pause(ctx, stepsApart) {
+		for ; ctx.Err() == nil; sleep.For(ctx, stepsApart) {
 			fmt.Println("step", run, 0, time.Now().UnixMicro())
 		}
 	})
 	for err == nil {
-		cluster.Pause(ctx, lockCheck)
+		sleep.For(ctx, lockCheck)
 		check, cancel := context.WithTimeout(ctx, lockCheck)
 		err = conn.Ping(check)
 		cancel()

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"veche/internal/dev/journal"
-	"veche/internal/local/cluster"
+	"veche/internal/sys/sleep"
 )
 
 const (
@@ -177,7 +177,7 @@ func prepare(ctx context.Context, f *field, r row) (journal.Term, error) {
 	if r.waits {
 		spread = renewalsApart
 	}
-	cluster.Pause(ctx, least+rand.N(spread))
+	sleep.For(ctx, least+rand.N(spread))
 	return master, err
 }
 
@@ -227,12 +227,12 @@ func idle(ctx context.Context, f *field, window time.Duration) ([]float64, error
 		}
 		pids = append(pids, steward.Pid)
 	}
-	cluster.Pause(ctx, 3*rest) // servers stay watchful for a while after a change of leader
+	sleep.For(ctx, 3*rest) // servers stay watchful for a while after a change of leader
 	before, err := cpuTimes(pids)
 	if err != nil {
 		return nil, err
 	}
-	cluster.Pause(ctx, window)
+	sleep.For(ctx, window)
 	after, err := cpuTimes(pids)
 	var busy []float64
 	for i := range after {

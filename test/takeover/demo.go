@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"veche/internal/dev/journal"
-	"veche/internal/local/cluster"
+	"veche/internal/sys/sleep"
 )
 
 // demo plays the situations of docs/teach/talk.md with five Erlang nodes.
@@ -75,7 +75,7 @@ func judge(history []journal.Term, err error) error {
 
 func (d *demo) pause(ctx context.Context) {
 	if !d.step {
-		cluster.Pause(ctx, 500*time.Millisecond)
+		sleep.For(ctx, 500*time.Millisecond)
 		return
 	}
 	fmt.Print("   [Enter]")

@@ -19,6 +19,7 @@ import (
 	"veche/internal/dev/journal"
 	"veche/internal/local/cluster"
 	"veche/internal/rules/election"
+	"veche/internal/sys/sleep"
 )
 
 // kind is what the candidates are.
@@ -243,7 +244,7 @@ func (f *field) awaitQueue(ctx context.Context, want int) error {
 			if err == nil && got == want {
 				break
 			}
-			if cluster.Pause(ctx, 20*time.Millisecond); ctx.Err() != nil {
+			if sleep.For(ctx, 20*time.Millisecond); ctx.Err() != nil {
 				return errors.Join(fmt.Errorf("wait for %d candidates: %s knows %d: %w", want, n.Name, got, ctx.Err()), err)
 			}
 		}

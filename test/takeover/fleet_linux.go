@@ -14,7 +14,7 @@ import (
 
 	"veche/internal/dev/beam"
 	"veche/internal/dev/journal"
-	"veche/internal/local/cluster"
+	"veche/internal/sys/sleep"
 )
 
 // A fleet is Erlang nodes with a store, or holders of an advisory lock, which an orchestrator replaces.
@@ -109,7 +109,7 @@ func (f *fleet) awaitReady(ctx context.Context) error {
 	}
 	for _, v := range f.running {
 		for !v.isConnected() {
-			if cluster.Pause(ctx, 50*time.Millisecond); ctx.Err() != nil {
+			if sleep.For(ctx, 50*time.Millisecond); ctx.Err() != nil {
 				return fmt.Errorf("wait until %s is ready: %w", nodeName(v.node), ctx.Err())
 			}
 		}

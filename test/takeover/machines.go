@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"veche/internal/local/cluster"
+	"veche/internal/sys/sleep"
 )
 
 // A place is where Raft's leader is at a fault. Unless it is anywhere, each candidate shares a machine with
@@ -48,7 +48,7 @@ func (f *field) placeLeader(ctx context.Context, master int) error {
 		return nil
 	}
 	all := make([]raftStatus, f.nodes)
-	for began := time.Now(); time.Since(began) < asideMax; cluster.Pause(ctx, settle) {
+	for began := time.Now(); time.Since(began) < asideMax; sleep.For(ctx, settle) {
 		for node := range all {
 			var err error
 			if all[node], err = f.status(ctx, node); err != nil {
@@ -106,7 +106,7 @@ func (f *field) clearAway(ctx context.Context, node int) error {
 	if f.kind == erlang || f.kind == command {
 		return f.end(node, release)
 	}
-	cluster.Pause(ctx, settle) // in which an old job that still runs shows itself
+	sleep.For(ctx, settle) // in which an old job that still runs shows itself
 	if !f.besideServers() {
 		return f.end(node, 0)
 	}

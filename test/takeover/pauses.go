@@ -6,7 +6,7 @@ import (
 	"syscall"
 	"time"
 
-	"veche/internal/local/cluster"
+	"veche/internal/sys/sleep"
 )
 
 // pauseStep is the precision of the longest pause.
@@ -41,7 +41,7 @@ func survives(ctx context.Context, f *field, r row, pause time.Duration) (bool, 
 	}
 	prove, at := f.beginProof(ctx, master.Node), time.Now()
 	f.signalMachine(master.Node, syscall.SIGSTOP)
-	cluster.Pause(ctx, pause)
+	sleep.For(ctx, pause)
 	f.signalMachine(master.Node, syscall.SIGCONT)
 	proof := prove()
 	expiry, cancel := context.WithTimeout(ctx, f.ttl+renewalsApart) // of a lease that was renewed once more

@@ -7,7 +7,7 @@ import (
 	"syscall"
 	"time"
 
-	"veche/internal/local/cluster"
+	"veche/internal/sys/sleep"
 )
 
 const (
@@ -125,7 +125,7 @@ func pauseMaster(d time.Duration) play {
 		if err := nodes[0].Freeze(); err != nil {
 			return 0, err
 		}
-		cluster.Pause(ctx, d)
+		sleep.For(ctx, d)
 		nodes[0].SignalAll(syscall.SIGCONT)
 		return a.gap(ctx, began, 2*rest)
 	}
@@ -162,7 +162,7 @@ func (a *trial) withoutDatabase(ctx context.Context, d time.Duration) error {
 	if err := a.database.Stop(); err != nil {
 		return err
 	}
-	cluster.Pause(ctx, time.Until(end))
+	sleep.For(ctx, time.Until(end))
 	return a.database.Start()
 }
 
@@ -172,7 +172,7 @@ func (a *trial) failOver(ctx context.Context) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
-	cluster.Pause(ctx, 2*renewalsApart)
+	sleep.For(ctx, 2*renewalsApart)
 	began, old := time.Now(), a.database
 	defer old.Close()
 	a.database = standby

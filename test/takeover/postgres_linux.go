@@ -12,7 +12,7 @@ import (
 	"sync"
 	"time"
 
-	"veche/internal/local/cluster"
+	"veche/internal/sys/sleep"
 )
 
 // The contestants of the benchmark of PostgreSQL.
@@ -70,7 +70,7 @@ func (b *postgresBench) run(ctx context.Context, t tools) error {
 							fmt.Fprintf(os.Stderr, "%s has failed: %v\n", o.name(), o.err)
 						}
 					})
-					cluster.Pause(ctx, stagger)
+					sleep.For(ctx, stagger)
 				}
 			}
 		})

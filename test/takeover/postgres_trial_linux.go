@@ -13,7 +13,7 @@ import (
 
 	"veche/internal/dev/journal"
 	"veche/internal/dev/pgserver"
-	"veche/internal/local/cluster"
+	"veche/internal/sys/sleep"
 )
 
 const (
@@ -115,7 +115,7 @@ func (a *trial) settle(ctx context.Context) error {
 		return err
 	}
 	_, err := a.Master(ctx)
-	cluster.Pause(ctx, 2*rest+rand.N(renewalsApart))
+	sleep.For(ctx, 2*rest+rand.N(renewalsApart))
 	return err
 }
 
@@ -145,7 +145,7 @@ func (a *trial) begin(ctx context.Context, count int) (time.Time, error) {
 
 // gap waits for some time and then for a master. It returns the longest time without one since a moment.
 func (a *trial) gap(ctx context.Context, since time.Time, wait time.Duration) (time.Duration, error) {
-	cluster.Pause(ctx, wait)
+	sleep.For(ctx, wait)
 	limited, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	master, err := a.Master(limited)

@@ -23,7 +23,7 @@ import (
 	"veche/internal/daemon/server"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
-	"veche/internal/local/cluster"
+	"veche/internal/sys/sleep"
 )
 
 var runFor = flag.Duration("for", 20*time.Minute, "length of TestVolumes_LongRun")
@@ -152,7 +152,7 @@ func (r *run) supervise(ctx context.Context) {
 			}
 		}
 		r.killing.Unlock()
-		if cluster.Pause(ctx, 100*time.Millisecond); n%300 == 0 {
+		if sleep.For(ctx, 100*time.Millisecond); n%300 == 0 {
 			r.Logf("%v, %s, revision %d; %s", time.Since(began).Round(time.Second), r.phase.Load().name, r.revision.Load(),
 				r.tally(func(name string) bool { return slices.Contains(situations, name) }, ", "))
 		}
@@ -163,14 +163,14 @@ func (r *run) supervise(ctx context.Context) {
 func (r *run) cycle(ctx, loading context.Context, rng *rand.Rand) error {
 	for n := 0; loading.Err() == nil; n++ {
 		r.phase.Store(&fillings[n%len(fillings)])
-		cluster.Pause(loading, fillMin)
+		sleep.For(loading, fillMin)
 		refused, end := r.count(sawRefusal), time.Now().Add(fillMax)
 		for r.count(sawRefusal) < refused+fullRefusals && time.Now().Before(end) && loading.Err() == nil {
-			cluster.Pause(loading, 100*time.Millisecond)
+			sleep.For(loading, 100*time.Millisecond)
 		}
 		r.countKeys(ctx)
 		r.phase.Store(&churning)
-		cluster.Pause(loading, time.Duration(5+rng.IntN(20))*time.Second)
+		sleep.For(loading, time.Duration(5+rng.IntN(20))*time.Second)
 		r.phase.Store(&resting)
 		if err := r.empty(ctx, rng); err != nil {
 			return err
@@ -246,7 +246,7 @@ func (r *run) putsResume(ctx context.Context) error {
 // disturb troubles one member after another until loading ends.
 func (r *run) disturb(ctx, loading context.Context, rng *rand.Rand) (err error) {
 	for n := 0; err == nil; n++ {
-		if cluster.Pause(loading, time.Duration(3+rng.IntN(15))*time.Second); loading.Err() != nil {
+		if sleep.For(loading, time.Duration(3+rng.IntN(15))*time.Second); loading.Err() != nil {
 			return nil
 		}
 		m := r.draw(rng)
@@ -280,7 +280,7 @@ func (r *run) crash(ctx context.Context, m *testbed.Member, rng *rand.Rand) erro
 	ran := m.Runs()
 	m.Process().Kill()
 	r.Logf("%s is killed", m.Name)
-	cluster.Pause(ctx, time.Duration(rng.IntN(8000))*time.Millisecond)
+	sleep.For(ctx, time.Duration(rng.IntN(8000))*time.Millisecond)
 	m.Start()
 	r.killing.Unlock()
 	if !ran {
@@ -307,7 +307,7 @@ func (r *run) crowdOut(ctx, loading context.Context, m *testbed.Member, rng *ran
 		if err != nil {
 			return err
 		}
-		if cluster.Pause(loading, time.Second); !alarmed && r.hasAlarm(ctx, m) {
+		if sleep.For(loading, time.Second); !alarmed && r.hasAlarm(ctx, m) {
 			alarmed = true
 			r.note(sawNoRoom)
 		}
@@ -318,7 +318,7 @@ func (r *run) crowdOut(ctx, loading context.Context, m *testbed.Member, rng *ran
 	r.Logf("the volume of %s is freed", m.Name)
 	emptied := r.count(sawEmptied) // the smallest volume may have no room before the store is emptied again
 	for loading.Err() == nil && r.count(sawEmptied) < emptied+2 && r.follows(ctx, m) != nil {
-		cluster.Pause(loading, time.Second)
+		sleep.For(loading, time.Second)
 	}
 	if loading.Err() != nil {
 		return nil // conclude checks it

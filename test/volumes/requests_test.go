@@ -17,7 +17,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/status"
 
-	"veche/internal/local/cluster"
+	"veche/internal/sys/sleep"
 )
 
 const (
@@ -143,13 +143,13 @@ func (r *run) attempt(ctx context.Context, rng *rand.Rand, kind string, request 
 	if r.note(kind + ", " + status.Code(err).String()); kind == "fill" && errors.Is(err, rpctypes.ErrGRPCNoSpace) {
 		r.note(sawRefusal)
 	}
-	cluster.Pause(ctx, 50*time.Millisecond)
+	sleep.For(ctx, 50*time.Millisecond)
 }
 
 // mix sends requests of all kinds until ctx ends. It sends no puts while the store is emptied.
 func (r *run) mix(ctx context.Context, rng *rand.Rand) {
 	kinds := slices.Concat(slices.Sorted(maps.Keys(requests)), slices.Repeat([]string{"put", "txn", "range", "delete"}, 5))
-	for ; ctx.Err() == nil; cluster.Pause(ctx, 20*time.Millisecond) {
+	for ; ctx.Err() == nil; sleep.For(ctx, 20*time.Millisecond) {
 		if kind := kinds[rng.IntN(len(kinds))]; r.phase.Load() != &resting || !slices.Contains([]string{"put", "txn", "txn of keys"}, kind) {
 			r.attempt(ctx, rng, kind, requests[kind])
 		}
@@ -158,7 +158,7 @@ func (r *run) mix(ctx context.Context, rng *rand.Rand) {
 
 // write puts new keys as the phase says, until ctx ends.
 func (r *run) write(ctx context.Context, rng *rand.Rand) {
-	for ; ctx.Err() == nil; cluster.Pause(ctx, 10*time.Millisecond) {
+	for ; ctx.Err() == nil; sleep.For(ctx, 10*time.Millisecond) {
 		if p := r.phase.Load(); p.puts > 0 {
 			r.attempt(ctx, rng, "fill", func(c client, ctx context.Context) error {
 				txn, lease := &pb.TxnRequest{}, int64(0)
@@ -177,7 +177,7 @@ func (r *run) write(ctx context.Context, rng *rand.Rand) {
 
 // stall begins backups and streams of all keys, and stops reading them for a while, until ctx ends.
 func (r *run) stall(ctx context.Context, rng *rand.Rand) {
-	for ; ctx.Err() == nil; cluster.Pause(ctx, time.Second) {
+	for ; ctx.Err() == nil; sleep.For(ctx, time.Second) {
 		conn, pause := dial(r.draw(rng)), time.Duration(1+rng.IntN(60))*time.Second
 		var stream grpc.ClientStream
 		var first any = new(pb.SnapshotResponse)
@@ -189,7 +189,7 @@ func (r *run) stall(ctx context.Context, rng *rand.Rand) {
 			stream, err = pb.NewKVClient(conn).RangeStream(ctx, &pb.RangeRequest{Key: []byte{0}, RangeEnd: []byte{0}})
 		}
 		if err == nil && stream.RecvMsg(first) == nil {
-			cluster.Pause(ctx, pause)
+			sleep.For(ctx, pause)
 			parts := 0
 			for ; err == nil; parts++ {
 				err = stream.RecvMsg(first)

@@ -10,7 +10,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"veche/internal/local/cluster"
+	"veche/internal/sys/sleep"
 )
 
 // watchers is the number of clients that watch all keys. Those with an odd number stall.
@@ -39,7 +39,7 @@ func (r *run) eventsIn(revision int64) int64 {
 
 // watch watches all keys until ctx ends. After an error it continues where it was, or at an earlier revision.
 func (r *run) watch(ctx context.Context, n int, rng *rand.Rand) {
-	for next := int64(2); ctx.Err() == nil; cluster.Pause(ctx, 100*time.Millisecond) {
+	for next := int64(2); ctx.Err() == nil; sleep.For(ctx, 100*time.Millisecond) {
 		c := client{r, rng, dial(r.draw(rng))}
 		if c.oneIn(4) {
 			next = max(min(next, c.oldRevision()), 2)
@@ -64,7 +64,7 @@ func (c client) follow(ctx context.Context, n int, next int64) int64 {
 	for stallAt := time.Now().Add(time.Duration(c.IntN(10_000)) * time.Millisecond); err == nil; {
 		if n%2 == 1 && !stallAt.IsZero() && time.Now().After(stallAt) {
 			before := c.revision.Load()
-			if cluster.Pause(ctx, time.Duration(1+c.IntN(45))*time.Second); c.revision.Load() > before {
+			if sleep.For(ctx, time.Duration(1+c.IntN(45))*time.Second); c.revision.Load() > before {
 				c.note(sawWatchStall)
 			}
 			stallAt = time.Time{}

@@ -21,7 +21,7 @@ import (
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/internal/dev/volume"
-	"veche/internal/local/cluster"
+	"veche/internal/sys/sleep"
 )
 
 const (
@@ -96,7 +96,7 @@ func (w *world) check(err error) {
 
 // insist repeats a call until it succeeds, ctx ends or the patience is used up.
 func insist(ctx context.Context, what string, call func(context.Context) error) error {
-	for end := time.Now().Add(patience); ; cluster.Pause(ctx, 50*time.Millisecond) {
+	for end := time.Now().Add(patience); ; sleep.For(ctx, 50*time.Millisecond) {
 		once, cancel := context.WithTimeout(ctx, requestMax)
 		err := call(once)
 		cancel()

@@ -18,9 +18,9 @@ import (
 
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
-	"veche/internal/local/cluster"
 	"veche/internal/local/zktest"
 	"veche/internal/state/zkwire"
+	"veche/internal/sys/sleep"
 )
 
 var benchFactor = flag.Int("bench-factor", 1, "multiplies the 200,000 nodes of BenchmarkBesideZooKeeper")
@@ -163,7 +163,7 @@ func (c contender) failOver() {
 					writer = next
 					writer.KeepAlive(100 * time.Millisecond)
 				} else {
-					cluster.Pause(c.b.Context(), 2*time.Millisecond)
+					sleep.For(c.b.Context(), 2*time.Millisecond)
 				}
 			}
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"veche/internal/dev/testenv"
+	"veche/internal/sys/sleep"
 )
 
 // Kill kills the containers of some pods at once. They restart.
@@ -42,7 +43,7 @@ func (k *Kubelet) Pause(name string, d time.Duration) {
 		signalAll(p.container.Load().first, syscall.SIGSTOP)
 		defer signalAll(p.container.Load().first, syscall.SIGCONT)
 	}
-	pause(k.ctx, d)
+	sleep.For(k.ctx, d)
 }
 
 // PowerOff ends the containers of some machines, of which neither their peers nor Kubernetes learn.

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"veche/internal/dev/testenv"
+	"veche/internal/sys/sleep"
 )
 
 const (
@@ -106,14 +107,14 @@ func (k *Kubelet) running(match func(*pod) bool) []*pod {
 func (k *Kubelet) repeat(every time.Duration, f func() error) {
 	k.tasks.Go(func() {
 		for k.retry(k.ctx, f) {
-			pause(k.ctx, every)
+			sleep.For(k.ctx, every)
 		}
 	})
 }
 
 // retry calls f until it succeeds, and reports false if the context ends first.
 func (k *Kubelet) retry(ctx context.Context, f func() error) bool {
-	for noted := ""; ctx.Err() == nil; pause(ctx, retryPause) {
+	for noted := ""; ctx.Err() == nil; sleep.For(ctx, retryPause) {
 		err := f()
 		if err == nil {
 			return true
@@ -124,15 +125,6 @@ func (k *Kubelet) retry(ctx context.Context, f func() error) bool {
 		}
 	}
 	return false
-}
-
-// pause waits, and reports false if the context has ended.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
 }
 
 // beat tells Kubernetes that a machine is ready, and registers it if necessary.
@@ -224,7 +216,7 @@ func (k *Kubelet) serveLog(w http.ResponseWriter, r *http.Request) {
 			text := p.log.String()
 			fmt.Fprint(w, text[sent:])
 			sent = len(text)
-			if http.NewResponseController(w).Flush() != nil || r.FormValue("follow") != "true" || p.exists.Err() != nil || !pause(r.Context(), retryPause) {
+			if http.NewResponseController(w).Flush() != nil || r.FormValue("follow") != "true" || p.exists.Err() != nil || !sleep.For(r.Context(), retryPause) {
 				return
 			}
 		}

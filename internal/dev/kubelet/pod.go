@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"veche/internal/dev/child"
+	"veche/internal/sys/sleep"
 )
 
 const (
@@ -127,7 +128,7 @@ func (p *pod) keepRunning() (int, error) {
 		if backOff > 0 {
 			p.status.wait("CrashLoopBackOff", "")
 		}
-		if !pause(p.wanted, backOff) {
+		if !sleep.For(p.wanted, backOff) {
 			return c.code, nil
 		}
 		if err := p.plug(); err != nil { // its machine may have been off
@@ -167,7 +168,7 @@ func (p *pod) stop(c *container, grace time.Duration) {
 	}
 	p.k.Notef("%s gets SIGTERM", p.Metadata.Name)
 	_ = c.first.Signal(syscall.SIGTERM) // it may have ended
-	if pause(c.life, max(grace-time.Since(began), graceMin)) {
+	if sleep.For(c.life, max(grace-time.Since(began), graceMin)) {
 		p.k.Notef("%s has outlasted its grace period", p.Metadata.Name)
 		_ = c.first.Kill()
 	}
@@ -178,13 +179,13 @@ func (p *pod) stop(c *container, grace time.Duration) {
 func (p *pod) awaitRelist(ctx context.Context) {
 	if period := p.k.Relist; period > 0 {
 		turn := period * time.Duration(slices.Index(p.k.Machines, p.Spec.NodeName)) / time.Duration(len(p.k.Machines))
-		pause(ctx, period-(time.Duration(time.Now().UnixNano())+turn)%period)
+		sleep.For(ctx, period-(time.Duration(time.Now().UnixNano())+turn)%period)
 	}
 }
 
 func (p *pod) awaitPower() {
 	for p.k.off[p.Spec.NodeName].Load() && p.k.ctx.Err() == nil {
-		pause(p.k.ctx, retryPause)
+		sleep.For(p.k.ctx, retryPause)
 	}
 }
 

@@ -11,6 +11,8 @@ import (
 	"os/exec"
 	"strconv"
 	"time"
+
+	"veche/internal/sys/sleep"
 )
 
 // probe repeats a probe, which may be nil, until the container ends. It passes each new verdict on.
@@ -19,7 +21,7 @@ func (p *pod) probe(c *container, spec *probe, verdict func(passes bool)) {
 		return
 	}
 	var successes, failures int64 // in a row
-	for wait := spec.InitialDelaySeconds; pause(c.life, seconds(wait)); wait = spec.PeriodSeconds {
+	for wait := spec.InitialDelaySeconds; sleep.For(c.life, seconds(wait)); wait = spec.PeriodSeconds {
 		if p.perform(c, &spec.action, seconds(spec.TimeoutSeconds)) {
 			successes, failures = successes+1, 0
 		} else {
@@ -46,7 +48,7 @@ func (p *pod) perform(c *container, a *action, limit time.Duration) bool {
 		enter := []string{"--target", strconv.Itoa(c.first.Pid), "--net", "--pid", "--mount", "--uts"}
 		return exec.CommandContext(ctx, "nsenter", append(enter, p.confined(a.Exec.Command)...)...).Run() == nil
 	}
-	return a.Sleep != nil && pause(ctx, seconds(a.Sleep.Seconds))
+	return a.Sleep != nil && sleep.For(ctx, seconds(a.Sleep.Seconds))
 }
 
 func (p *pod) get(ctx context.Context, addr, path string) bool {

@@ -12,6 +12,8 @@ import (
 	"path/filepath"
 	"strings"
 	"time"
+
+	"veche/internal/sys/sleep"
 )
 
 // renewal is how often the files of volumes are written again.
@@ -65,7 +67,7 @@ func (p *pod) volumeDir(name string) string {
 }
 
 func (p *pod) renewVolumes(ctx context.Context) {
-	for pause(ctx, renewal) {
+	for sleep.For(ctx, renewal) {
 		_ = p.fillVolumes(ctx) // the old files stay while the API server is down
 	}
 }

@@ -20,6 +20,7 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/rules/election"
+	"veche/internal/sys/sleep"
 )
 
 // PatiencesInTTL is the ratio of a steward's TTL to its client's patience.
@@ -150,7 +151,7 @@ func (c *Client) Conn() Conn {
 // Probe asks the cluster whenever nothing was answered for a while, so that watches leave an
 // endpoint that is lost or cut off. It returns when ctx ends or the service refuses.
 func (c *Client) Probe(ctx context.Context, quiet time.Duration) error {
-	for pause(ctx, quiet) {
+	for sleep.For(ctx, quiet) {
 		c.mu.Lock()
 		due := time.Since(c.answered) >= quiet
 		c.mu.Unlock()
@@ -273,14 +274,4 @@ func (c *Client) describe(errs []error) string {
 		return fmt.Sprintf("%s: %v", c.endpoints[0].name(), errUnasked)
 	}
 	return cmp.Or(strings.Join(parts, "; "), errVacant.Error())
-}
-
-// pause waits, and reports false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -9,6 +9,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"veche/internal/rules/election"
+	"veche/internal/sys/sleep"
 )
 
 // Observer watches subjects, and tells whether their views are current by the rule of
@@ -70,7 +71,7 @@ func (o *Observer) Observe(ctx context.Context, s Subject, show func(v View, cur
 		if watching.Err() != nil {
 			retry = retryMin // the watch was too slow, and the probes limit how often it is replaced
 		}
-		if endWatch(); !pause(ctx, retry) {
+		if endWatch(); !sleep.For(ctx, retry) {
 			return ctx.Err()
 		}
 	}
@@ -124,7 +125,7 @@ func (o *Observer) probe() {
 		sent     election.Time
 		revision int64
 	}
-	for sent := o.now(); pause(o.client.ctx, time.Duration(sent+election.ProbeEvery(election.Time(o.ttl))-o.now())); {
+	for sent := o.now(); sleep.For(o.client.ctx, time.Duration(sent+election.ProbeEvery(election.Time(o.ttl))-o.now())); {
 		key, ok := o.probedKey()
 		if !ok {
 			return

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"veche/internal/rules/election"
+	"veche/internal/sys/sleep"
 )
 
 // read is a call of Read that waits.
@@ -31,7 +32,7 @@ func (c *Client) Read(ctx context.Context, s Subject) (View, error) {
 			return v, err
 		}
 		c.log.Warn("the service has no memory for a read; trying again", "name", s.Name)
-		if !pause(ctx, retryMax) {
+		if !sleep.For(ctx, retryMax) {
 			return v, fmt.Errorf("%w (the service has no memory to read %q)", ctx.Err(), s.Name)
 		}
 	}
@@ -101,7 +102,7 @@ func (c *Client) readAll() {
 		}
 		c.mu.Unlock()
 		if more && wasSlow && pauseMax > 0 {
-			pause(c.ctx, rand.N(pauseMax))
+			sleep.For(c.ctx, rand.N(pauseMax))
 		}
 		wasSlow = pauseMax > 0
 	}

@@ -8,6 +8,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
 	"veche/internal/sys/network"
+	"veche/internal/sys/sleep"
 )
 
 // TCP doubles its pauses while packets are lost, so a connection stays silent for up to twice as long as the
@@ -54,7 +55,7 @@ func (k checked) sendOnceStalled(ctx context.Context, send sendFunc) (Result, er
 	}
 	first := k.e.socket.Load()
 	for ; !first.stalls() && !first.stalledLately(); first = k.e.socket.Load() {
-		if !pause(ctx, network.RedialEvery) {
+		if !sleep.For(ctx, network.RedialEvery) {
 			return Result{}, ctx.Err()
 		}
 	}

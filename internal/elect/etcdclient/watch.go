@@ -14,6 +14,7 @@ import (
 
 	"veche/internal/rules/election"
 	"veche/internal/sys/longlock"
+	"veche/internal/sys/sleep"
 )
 
 // span returns the range of keys that contains the subject.
@@ -60,7 +61,7 @@ func (c *Client) Watch(ctx context.Context, s Subject, seen func(View)) error {
 				seen(v)
 			}
 		})
-		if !pause(ctx, retry) {
+		if !sleep.For(ctx, retry) {
 			return ctx.Err()
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"veche/internal/elect/sharedport"
 	"veche/internal/rules/sharing"
 	"veche/internal/sys/secure"
+	"veche/internal/sys/sleep"
 	"veche/wal"
 )
 
@@ -150,9 +151,5 @@ func (p *Process) Close() { p.port.close() }
 
 // pause waits before an attempt is repeated that has failed since a time. It reports false if ctx has ended.
 func pause(ctx context.Context, since time.Time) bool {
-	select {
-	case <-time.After(min(max(time.Since(since)/8, pauseMin), pauseMax)):
-	case <-ctx.Done():
-	}
-	return ctx.Err() == nil
+	return sleep.For(ctx, min(max(time.Since(since)/8, pauseMin), pauseMax))
 }

@@ -9,6 +9,7 @@ import (
 	"veche/internal/elect/postgres"
 	"veche/internal/rules/election"
 	"veche/internal/rules/table"
+	"veche/internal/sys/sleep"
 )
 
 // kind says how a request begins.
@@ -89,7 +90,7 @@ func (c *Client) call(ctx context.Context, r request) (answer, error) {
 		}
 		repeated = repeated || a.cause == postgres.Unanswered
 		spent := r.once && (repeated || time.Since(began) > onceMax)
-		if spent || r.optional || c.cfg.Timeout != 0 || !pause(ctx, retry) {
+		if spent || r.optional || c.cfg.Timeout != 0 || !sleep.For(ctx, retry) {
 			return answer{}, a.err
 		}
 	}

@@ -142,13 +142,3 @@ func (c *Client) Barred(context.Context, time.Duration) string { return c.troubl
 
 // Trouble implements backend.Client.
 func (c *Client) Trouble() string { return cmp.Or(c.troubles.failure(false), c.troubles.wait()) }
-
-// pause waits, and reports false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
-}

@@ -9,6 +9,7 @@ import (
 	"veche/internal/elect/postgres"
 	"veche/internal/rules/founding/roster"
 	"veche/internal/rules/table"
+	"veche/internal/sys/sleep"
 )
 
 // While a team moves from a witness to the store, or back, both kinds of candidates run. The row of the witness decides
@@ -103,7 +104,7 @@ func (c *Client) outwaitWitness(ctx context.Context) (witnessRow, error) {
 		}
 		c.troubles.setWait(fmt.Sprintf("candidates with the witness %q may still have a master; "+
 			"this one begins once they have all stopped", c.cfg.Witness))
-		if !pause(ctx, min(wait, witnessEvery)) {
+		if !sleep.For(ctx, min(wait, witnessEvery)) {
 			return r, ctx.Err()
 		}
 	}
@@ -141,7 +142,7 @@ func (c *Client) readWitnesses(ctx context.Context, name string) (map[string]wit
 // dropped the name of its witness too early.
 func (c *Client) warnOfWitnesses() {
 	var rows map[string]witnessRow
-	for wait := witnessEvery; pause(c.ctx, wait); wait = min(2*wait, DefaultTTL) {
+	for wait := witnessEvery; sleep.For(c.ctx, wait); wait = min(2*wait, DefaultTTL) {
 		if !c.hasWitness.Load() {
 			continue
 		}

@@ -10,6 +10,7 @@ import (
 	"veche/internal/elect/backend"
 	"veche/internal/elect/postgres"
 	"veche/internal/rules/election"
+	"veche/internal/sys/sleep"
 )
 
 // Do implements backend.Client.
@@ -67,7 +68,7 @@ func (c *Client) grant(ctx context.Context, res *backend.Result, now func() elec
 // packets. Its keys would otherwise block their queues for ever.
 func (c *Client) renew(ctx context.Context, res *backend.Result, now func() election.Time) error {
 	for c.stuck.Load() > 0 {
-		if !pause(ctx, retryMax) {
+		if !sleep.For(ctx, retryMax) {
 			return ctx.Err()
 		}
 	}

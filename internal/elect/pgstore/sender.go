@@ -13,6 +13,7 @@ import (
 	"veche/internal/elect/postgres"
 	"veche/internal/rules/election"
 	"veche/internal/rules/table"
+	"veche/internal/sys/sleep"
 )
 
 var errOverdue = errors.New("no answer yet, so the resignation gets a new connection")
@@ -85,7 +86,7 @@ func (s *sender) finish(a *attempt, began time.Time) {
 func (s *sender) next() []*attempt {
 	wait, shares := s.precedence.Next()
 	a := s.renewalWithin(time.Duration(wait))
-	if a != nil && shares && pause(s.ctx, partnerWait) {
+	if a != nil && shares && sleep.For(s.ctx, partnerWait) {
 		if s.passed = s.waiting(); s.passed != nil && (wait > 0 || !s.passed.isLarge()) {
 			return []*attempt{s.waiting(), a}
 		}

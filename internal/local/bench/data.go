@@ -18,6 +18,7 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/local/cluster"
+	"veche/internal/sys/sleep"
 )
 
 // A dataSet is the keys from kvKey(0) on. Their values are computed, so the client keeps none.
@@ -55,7 +56,7 @@ func (d dataSet) fill(ctx context.Context, c *kvCluster, order []int, puts *putC
 		return stillRun(c.Cluster, c.Opts.Founders)
 	}, func(ctx context.Context) error {
 		return share(ctx, kvFillers, len(order), func(ctx context.Context, caller, i int) error {
-			for late := time.Now().Add(cluster.SettleMax); ; cluster.Pause(ctx, snapshotLookEvery) {
+			for late := time.Now().Add(cluster.SettleMax); ; sleep.For(ctx, snapshotLookEvery) {
 				err := puts.put(ctx, c.clients, caller, kvKey(order[i]), d.value(order[i]))
 				if err == nil {
 					done.Add(1)
@@ -173,7 +174,7 @@ func during(ctx context.Context, every time.Duration, look func() error, work fu
 	finished := errors.New("the work has ended")
 	var looker sync.WaitGroup
 	looker.Go(func() {
-		for cluster.Pause(ctx, every); ctx.Err() == nil; cluster.Pause(ctx, every) {
+		for sleep.For(ctx, every); ctx.Err() == nil; sleep.For(ctx, every) {
 			if err := look(); err != nil {
 				cancel(err)
 			}

@@ -16,6 +16,7 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/local/cluster"
+	"veche/internal/sys/sleep"
 )
 
 const failoverLong = `Make the leader of real processes fail again and again, and measure how long a client
@@ -256,7 +257,7 @@ func oneFailover(ctx context.Context, t *cluster.Trial, how string, limit time.D
 		before = writeBeforeSilence
 	}
 	t.Writer.Run()
-	cluster.Pause(ctx, before)
+	sleep.For(ctx, before)
 	t.Writer.Stop()
 	leader, status, err := t.Cluster.AwaitLeader(ctx)
 	if err != nil {
@@ -304,7 +305,7 @@ func oneFailover(ctx context.Context, t *cluster.Trial, how string, limit time.D
 	if _, _, err := t.Cluster.AwaitAll(ctx, t.Cluster.Nodes[leader].Name+" is back and has caught up"); err != nil {
 		return times, err
 	}
-	cluster.Pause(ctx, restAfterKill)
+	sleep.For(ctx, restAfterKill)
 	return times, nil
 }
 

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/backoff"
 
 	"veche/internal/daemon/cli"
-	"veche/internal/local/cluster"
+	"veche/internal/sys/sleep"
 )
 
 // measureData fills new clusters and measures what the data costs on disk, in memory and at a
@@ -75,7 +75,7 @@ func (f *kvFigures) measureData(ctx context.Context, o kvOptions, progress io.Wr
 func (c *kvCluster) settle(ctx context.Context, step time.Duration) (usage, error) {
 	last, err := usageOf(c.pids())
 	for late := time.Now().Add(kvQuietMax); err == nil && ctx.Err() == nil && time.Now().Before(late); {
-		cluster.Pause(ctx, step)
+		sleep.For(ctx, step)
 		var now usage
 		if now, err = usageOf(c.pids()); now.cpu-last.cpu < step/10 {
 			return now, err
@@ -117,7 +117,7 @@ func (c *kvCluster) restart(ctx context.Context, key, value []byte) (time.Durati
 		case ctx.Err() != nil:
 			return 0, usage{}, fmt.Errorf("%s did not serve after its restart: %w; its log: %s", c.Nodes[i].Name, err, c.Log(i))
 		}
-		cluster.Pause(ctx, snapshotLookEvery)
+		sleep.For(ctx, snapshotLookEvery)
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/local/cluster"
+	"veche/internal/sys/sleep"
 )
 
 // kvValue is the value of every put but those that fill. It cannot be compressed.
@@ -138,7 +139,7 @@ func (f *kvFigures) measureLoad(ctx context.Context, o kvOptions, load kvLoad, t
 
 // measureIdle measures what the servers use without requests, all in the same time.
 func (f *kvFigures) measureIdle(ctx context.Context, subjects []*kvSubject, idle time.Duration) error {
-	cluster.Pause(ctx, idle/2) // until they have settled
+	sleep.For(ctx, idle/2) // until they have settled
 	return atOnce(len(subjects), func(k int) error {
 		s := subjects[k]
 		before, err := usageOf(s.pids())
@@ -146,7 +147,7 @@ func (f *kvFigures) measureIdle(ctx context.Context, subjects []*kvSubject, idle
 			return err
 		}
 		begin := time.Now()
-		cluster.Pause(ctx, idle)
+		sleep.For(ctx, idle)
 		after, err := usageOf(s.pids())
 		s.idle = (after.cpu - before.cpu).Seconds() / time.Since(begin).Seconds()
 		f[idleCPU][s.column] = s.idle * 1000
@@ -355,7 +356,7 @@ func (c *kvCluster) findLeader(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return errors.New("no server leads")
 		}
-		cluster.Pause(ctx, snapshotLookEvery)
+		sleep.For(ctx, snapshotLookEvery)
 	}
 }
 

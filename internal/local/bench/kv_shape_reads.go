@@ -11,7 +11,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
 
-	"veche/internal/local/cluster"
+	"veche/internal/sys/sleep"
 )
 
 const listPrefix = "/list/"
@@ -131,7 +131,7 @@ func prepareList(list func(context.Context, pb.KVClient) (keys int, err error)) 
 					begin := time.Now()
 					err = s.clients.put(ctx, 1, []byte("/meanwhile"), nil)
 					s.longestPut = max(s.longestPut, time.Since(begin))
-					cluster.Pause(listing, stallEvery)
+					sleep.For(listing, stallEvery)
 				}
 				return err
 			})

@@ -8,7 +8,7 @@ import (
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 
-	"veche/internal/local/cluster"
+	"veche/internal/sys/sleep"
 )
 
 // A shapeServer is one server on which shapes are measured.
@@ -29,7 +29,7 @@ func (s *shapeServer) measureIdle(ctx context.Context) error {
 		return err
 	}
 	begin := time.Now()
-	cluster.Pause(ctx, 2*s.window)
+	sleep.For(ctx, 2*s.window)
 	after, err := usageOf(s.pids())
 	s.idle = (after.cpu - before.cpu).Seconds() / time.Since(begin).Seconds()
 	return err

@@ -15,6 +15,7 @@ import (
 	"veche/internal/daemon/cli/view"
 	"veche/internal/local/cluster"
 	"veche/internal/service/api"
+	"veche/internal/sys/sleep"
 )
 
 // joiner is the position of the server that joins.
@@ -133,7 +134,7 @@ func (r *largeRun) write(ctx context.Context, c *kvCluster) (stop func() int) {
 	for caller := range kvFillers {
 		writers.Go(func() {
 			for i := caller; ; i += kvFillers {
-				cluster.Pause(pacing, time.Until(begin.Add(time.Duration(i)*time.Second/time.Duration(r.rate))))
+				sleep.For(pacing, time.Until(begin.Add(time.Duration(i)*time.Second/time.Duration(r.rate))))
 				key, stopped := r.keys+i, i > 0 && pacing.Err() != nil
 				if stopped || r.CatchUpPuts.put(ctx, c.clients, caller, kvKey(key), r.value(key)) != nil {
 					missing[caller] = min(missing[caller], key)
@@ -158,7 +159,7 @@ func (r *largeRun) catchUp(ctx context.Context, c *kvCluster) error {
 		return err
 	}
 	told, goal := time.Now(), uint64(math.MaxUint64)
-	for ; ctx.Err() == nil; cluster.Pause(ctx, snapshotLookEvery) {
+	for ; ctx.Err() == nil; sleep.For(ctx, snapshotLookEvery) {
 		if err := stillRun(c.Cluster, len(c.Nodes)); err != nil {
 			return err
 		}

@@ -12,6 +12,7 @@ import (
 	"veche/internal/daemon/cli/view"
 	"veche/internal/dev/testenv"
 	"veche/internal/local/cluster"
+	"veche/internal/sys/sleep"
 )
 
 const (
@@ -30,7 +31,7 @@ func BenchmarkScrub(b *testing.B) {
 		b.Run(fmt.Sprintf("%d_values_of_%s", data.keys, data.valueBytes.String()), func(b *testing.B) {
 			with, without := filledServer(b, data, "1s"), filledServer(b, data, "0")
 			read, cpu := scrubbed(b, with), cpuOf(b, with)-cpuOf(b, without)
-			cluster.Pause(b.Context(), scrubIdle)
+			sleep.For(b.Context(), scrubIdle)
 			read, cpu = scrubbed(b, with)-read, cpuOf(b, with)-cpuOf(b, without)-cpu
 			if read == 0 || scrubbed(b, without) != 0 {
 				b.Fatal("the wrong server scrubs")

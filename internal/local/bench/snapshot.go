@@ -16,7 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"veche/internal/daemon/cli"
-	"veche/internal/local/cluster"
+	"veche/internal/sys/sleep"
 	"veche/raft"
 )
 
@@ -211,7 +211,7 @@ func (b *snapshotBench) fill(ctx context.Context, size int64) (*snapshotServer, 
 			quiet = 0
 		}
 		last = now
-		cluster.Pause(ctx, snapshotLookEvery)
+		sleep.For(ctx, snapshotLookEvery)
 	}
 	return leader, nil
 }
@@ -225,7 +225,7 @@ func (f *snapshotFigures) sample(ctx context.Context, leader *snapshotServer) {
 		}
 		f.LivePeak = max(f.LivePeak, a.Live)
 		f.Samples++
-		cluster.Pause(ctx, snapshotSampleEvery)
+		sleep.For(ctx, snapshotSampleEvery)
 	}
 }
 
@@ -238,7 +238,7 @@ func (f *snapshotFigures) write(ctx context.Context, leader *snapshotServer) {
 		}
 		f.Writes++
 		f.WriteMaxMs = max(f.WriteMaxMs, float64(time.Since(start).Microseconds())/1000)
-		cluster.Pause(ctx, snapshotWriteEvery)
+		sleep.For(ctx, snapshotWriteEvery)
 	}
 }
 
@@ -268,7 +268,7 @@ func (f *snapshotFigures) await(ctx context.Context, late, leader *snapshotServe
 			f.RestoreS = time.Since(whole).Seconds()
 			return nil
 		}
-		cluster.Pause(ctx, snapshotLookEvery)
+		sleep.For(ctx, snapshotLookEvery)
 	}
 }
 

@@ -20,6 +20,7 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/cli/view"
 	"veche/internal/local/cluster"
+	"veche/internal/sys/sleep"
 )
 
 // stability is what veche bench stable saw.
@@ -155,7 +156,7 @@ func measureStability(ctx context.Context, opts cluster.Options, minutes float64
 	var stall stallMeter
 	watching.Go(func() { stall.run(watch, progress) })
 	for ctx.Err() == nil && time.Now().Before(until) {
-		cluster.Pause(ctx, min(stableProgressEvery, time.Until(until)))
+		sleep.For(ctx, min(stableProgressEvery, time.Until(until)))
 		_, changes := t.Referee.Seen()
 		st := t.Writer.Stats()
 		fmt.Fprintf(progress, "%4.0f s: %d changes of leader, %d writes acknowledged, %d failed\n",

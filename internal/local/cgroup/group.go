@@ -4,7 +4,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"regexp"
+
+	"veche/internal/sys/cgroupfs"
 )
 
 // A Group is a control group for memory, within which each run of a server gets its own.
@@ -16,16 +17,16 @@ type Group struct {
 
 // Make makes a group of version 1 or 2 within that of this process, if it may.
 func Make() Group {
-	own, _ := os.ReadFile("/proc/self/cgroup") // without the file there are no groups
-	for _, v := range []struct{ line, root, file string }{
-		{`:memory:(.*)`, "/sys/fs/cgroup/memory", "memory.limit_in_bytes"},
-		{`0::(.*)`, "/sys/fs/cgroup", "memory.max"},
+	own, _ := cgroupfs.Own(os.DirFS("/")) // without the file there are no groups
+	for _, v := range []struct{ controller, root, file string }{
+		{"memory", "/sys/fs/cgroup/memory", "memory.limit_in_bytes"},
+		{"", "/sys/fs/cgroup", "memory.max"},
 	} {
-		at := regexp.MustCompile(v.line).FindSubmatch(own)
-		if at == nil {
+		at, member := own[v.controller]
+		if !member {
 			continue
 		}
-		parent := filepath.Join(v.root, string(at[1]))
+		parent := filepath.Join(v.root, at)
 		if _, err := os.Stat(filepath.Join(parent, "cgroup.procs")); err != nil {
 			continue
 		}

@@ -12,6 +12,7 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/service/api"
 	"veche/internal/sys/secure"
+	"veche/internal/sys/sleep"
 )
 
 // Event is an event of a server.
@@ -37,7 +38,7 @@ func (c *Cluster) Follow(ctx context.Context, i int, tell func(Event)) {
 				tell(Event{At: e.At.Local(), Node: c.Nodes[i].Name, Kind: e.Kind, Text: text, Why: why})
 			})
 		}
-		Pause(ctx, eventsEvery)
+		sleep.For(ctx, eventsEvery)
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/cli/view"
 	"veche/internal/local/cluster"
+	"veche/internal/sys/sleep"
 )
 
 // situation is one of the six that the script plays.
@@ -182,7 +183,7 @@ func (s *script) playStart(ctx context.Context) outcome {
 	if err != nil {
 		return outcome{leaderless: a.At.Sub(began), err: err}
 	}
-	cluster.Pause(ctx, restBetween)
+	sleep.For(ctx, restBetween)
 	return outcome{
 		leaderless: a.At.Sub(began),
 		seen:       fmt.Sprintf("%s leads in term %d, all %d follow it", s.name(leader), views[leader].Term, len(views)),
@@ -196,7 +197,7 @@ func (s *script) playReplica(ctx context.Context) outcome {
 	}
 	victim := s.followers(leader)[0]
 	at := s.Cluster.Kill(victim)
-	cluster.Pause(ctx, lookAtFault)
+	sleep.For(ctx, lookAtFault)
 	gap := s.Writer.LongestGap(at, time.Now())
 	still, after, err := s.Cluster.AwaitLeader(ctx)
 	o := outcome{seen: fmt.Sprintf("killed %s; %s went on in term %d, longest pause %s", s.name(victim), s.name(leader), before.Term, cli.MSText(gap))}
@@ -234,7 +235,7 @@ func (s *script) playLeader(ctx context.Context) outcome {
 		return outcome{err: err}
 	}
 	o := outcome{leaderless: a.At.Sub(at)}
-	cluster.Pause(ctx, lookAtFault)
+	sleep.For(ctx, lookAtFault)
 	leader, after, err := s.Cluster.AwaitLeader(ctx)
 	if err != nil {
 		o.err = err
@@ -259,7 +260,7 @@ func (s *script) playSplit(ctx context.Context) outcome {
 	s.Cluster.Split(minority)
 	at := time.Now()
 	lone := s.writeToMinority(minority)
-	cluster.Pause(ctx, lookAtFault)
+	sleep.For(ctx, lookAtFault)
 	inMinority := lone.Stats().Acked
 	gap := s.Writer.LongestGap(at, time.Now())
 	s.release(lone)
@@ -290,7 +291,7 @@ func (s *script) playSplit(ctx context.Context) outcome {
 		return o
 	}
 	o.leaderless = a.At.Sub(at)
-	cluster.Pause(ctx, lookAtFault)
+	sleep.For(ctx, lookAtFault)
 	inMinority = lone.Stats().Acked
 	s.release(lone)
 	views, leader, err = s.Cluster.AwaitAll(ctx, "all servers follow one leader after the second heal")
@@ -335,7 +336,7 @@ func (s *script) playConflict(ctx context.Context) outcome {
 	}
 	o := outcome{leaderless: a.At.Sub(at)}
 	stale := s.readFrom(ctx, old, s.Writer.Key(a.Seq))
-	cluster.Pause(ctx, lookAtFault)
+	sleep.For(ctx, lookAtFault)
 	st := lone.Stats()
 	s.release(lone)
 	views, leader, err := s.Cluster.AwaitAll(ctx, "the old leader follows the new one")
@@ -379,7 +380,7 @@ func (s *script) playReturn(ctx context.Context) outcome {
 	victim := s.followers(leader)[0]
 	s.Cluster.Kill(victim)
 	missedFrom := s.Writer.Stats().Acked
-	cluster.Pause(ctx, lookAtFault)
+	sleep.For(ctx, lookAtFault)
 	missed := s.Writer.Stats().Acked - missedFrom
 	at := time.Now()
 	o := s.bringBack(ctx, victim, outcome{})

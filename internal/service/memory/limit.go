@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"veche/internal/consensus/capacity"
+	"veche/internal/sys/cgroupfs"
 	"veche/internal/sys/lazytimer"
 )
 
@@ -113,7 +114,7 @@ func (l Limit) Follow(ctx context.Context, every time.Duration, changed func(now
 
 // refresh enforces the limit anew, and reports whether it has changed. The limit stays if a file cannot
 // be read, as when the process has no descriptor left.
-func (l Limit) refresh(root fs.FS, mounts []mount) bool {
+func (l Limit) refresh(root fs.FS, mounts []cgroupfs.Mount) bool {
 	near := func(a, b int64) bool { return max(a-b, b-a) <= a/changeParts }
 	now, err := find(l.setting.variable, root, mounts)
 	if was := l.Now(); err != nil || near(was.Bytes, now.Bytes) && near(was.Fatal, now.Fatal) {
@@ -155,7 +156,7 @@ func fromVariable() int64 {
 }
 
 // find returns the limit, and an error if a file that exists cannot be read. root is the file system.
-func find(variable int64, root fs.FS, mounts []mount) (Limit, error) {
+func find(variable int64, root fs.FS, mounts []cgroupfs.Mount) (Limit, error) {
 	group, groupErr := groupLimit(root, mounts)
 	machine, machineErr := machineBytes(root)
 	return least(variable, group, machine), cmp.Or(groupErr, machineErr)

@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"veche/internal/sys/cgroupfs"
 )
 
 // A Limit is that of a control group. The zero value is none.
@@ -25,17 +27,13 @@ func (l Limit) ThrottledSince(earlier Limit) time.Duration {
 
 // Read returns the smallest limit of the process's group and those around it. root is the file system.
 func Read(root fs.FS) (least Limit) {
-	groups, _ := fs.ReadFile(root, "proc/self/cgroup")
-	for line := range strings.Lines(string(groups)) {
-		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
-		controllers, group, _ := strings.Cut(rest, ":")
-		mount, files := "sys/fs/cgroup", []string{"cpu.max"}
-		if slices.Contains(strings.Split(controllers, ","), "cpu") {
-			mount, files = "sys/fs/cgroup/cpu", []string{"cpu.cfs_quota_us", "cpu.cfs_period_us"}
-		} else if controllers != "" {
-			continue
+	groups, _ := cgroupfs.Own(root)
+	for _, m := range cgroupfs.Usual("cpu") {
+		files := []string{"cpu.max"}
+		if m.Controller != "" {
+			files = []string{"cpu.cfs_quota_us", "cpu.cfs_period_us"}
 		}
-		for dir := path.Join(mount, path.Join("/", group)); dir != path.Dir(mount); dir = path.Dir(dir) {
+		for _, dir := range groups.Dirs(m) {
 			if l := readGroup(root, dir, files); l.Cores != 0 && (least.Cores == 0 || l.Cores < least.Cores) {
 				least = l
 			}
@@ -48,8 +46,8 @@ func Read(root fs.FS) (least Limit) {
 func readGroup(root fs.FS, dir string, files []string) Limit {
 	var words []string
 	for _, name := range append(files, "cpu.stat") {
-		text, _ := fs.ReadFile(root, path.Join(dir, name))
-		words = append(words, strings.Fields(string(text))...)
+		text, _ := cgroupfs.ReadFile(root, path.Join(dir, name))
+		words = append(words, strings.Fields(text)...)
 	}
 	number := func(at int) (n int64) {
 		if at < len(words) {

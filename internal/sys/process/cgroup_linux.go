@@ -11,6 +11,8 @@ import (
 	"syscall"
 
 	"golang.org/x/sys/unix"
+
+	"veche/internal/sys/cgroupfs"
 )
 
 // cgroupName has the id of the process that chose it, and its mark.
@@ -18,9 +20,8 @@ const cgroupName = "veche-%d-%x"
 
 // cgroupFor returns a directory for a cgroup below that of this process, or "" without cgroups of version 2.
 func cgroupFor(mark Mark) string {
-	text, _ := os.ReadFile("/proc/self/cgroup") // the kernel may have no cgroups
-	_, rest, found := strings.Cut("\n"+string(text), "\n0::")
-	path, _, _ := strings.Cut(rest, "\n")
+	groups, _ := cgroupfs.Own(os.DirFS("/")) // the kernel may have no cgroups
+	path, found := groups[""]
 	for _, mount := range []string{"/sys/fs/cgroup", "/sys/fs/cgroup/unified"} {
 		own := filepath.Join(mount, path)
 		var info unix.Statfs_t
