@@ -300,7 +300,7 @@ var errPassedOn = errors.New("passed on")
 
 func (n *Node) carryOut(ctx context.Context, q *request) error {
 	retryUntil, timeout := time.Now().Add(n.patience()), n.host.Status().ElectionMax
-	diskTest := 2 * time.Duration(verdicts.Patience(timeout, timeout)) // by then a hung disk has a verdict
+	diskTest := 2 * time.Duration(verdicts.Timeout(timeout, timeout)) // by then a hung disk has a verdict
 	ctx, cancel := context.WithTimeout(ctx, diskTest+n.patience())
 	defer cancel()
 	change := raft.Change{Kind: raft.ChangeRemove, Member: raft.Member{ID: q.Remove}}

@@ -8,13 +8,13 @@ import (
 
 // hold carries out the line hold. The descriptor is a bare number, so that no finalizer closes it.
 func (p *process) hold(name string, keep time.Duration) {
-	p.holder.Go(func() {
+	p.deadlines.Go(func() {
 		conn, err := net.DialUnix("unix", nil, &net.UnixAddr{Name: "@" + name})
 		if err != nil {
 			return // the steward does without
 		}
 		defer conn.Close()
-		_ = conn.SetDeadline(time.Now().Add(patience)) // an error also appears in the read
+		_ = conn.SetDeadline(time.Now().Add(timeout)) // an error also appears in the read
 		rights := make([]byte, syscall.CmsgSpace(4))
 		_, n, _, _, _ := conn.ReadMsgUnix(make([]byte, 1), rights) // after an error there are no rights
 		messages, _ := syscall.ParseSocketControlMessage(rights[:max(n, 0)])

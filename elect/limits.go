@@ -16,8 +16,8 @@ const (
 	// the terms, 25 s for a successor to appear, 4 s to hand its vote over, and 2 s for a busy machine.
 	// A voter with a disk waits less long for one that returns.
 	handOverMax = 33 * time.Second
-	// patience bounds the wait for a steward's hello, and for its exit. A voter may use its disk first.
-	patience = time.Minute
+	// timeout bounds the wait for a steward's hello, and for its exit. A voter may use its disk first.
+	timeout = time.Minute
 	// A steward that fails again and again is restarted after a pause that doubles between these bounds.
 	restartMin, restartMax = 20 * time.Millisecond, 2 * time.Second
 	// readyMax bounds the wait in Ready. An answer may take one TTL, which is at most 10 s with a witness.

@@ -16,7 +16,7 @@ type link struct {
 	*process
 	steward *Steward
 
-	holder     election.Holder
+	deadlines  election.Deadlines
 	period     time.Duration // between asks; 0 before hello
 	ticker     *time.Timer   // calls tick
 	alarm      *time.Timer   // calls expire
@@ -42,8 +42,8 @@ func (l *link) serve(greeted func()) error {
 	mu := &l.steward.mu
 	mu.Lock()
 	defer mu.Unlock()
-	l.ticker = time.AfterFunc(patience, l.tick)
-	l.alarm = time.AfterFunc(patience, func() {
+	l.ticker = time.AfterFunc(timeout, l.tick)
+	l.alarm = time.AfterFunc(timeout, func() {
 		mu.Lock()
 		defer mu.Unlock()
 		l.expire()
@@ -138,7 +138,7 @@ func (l *link) hello(version string, askMs, graceMs int64) {
 		l.fail(errors.New("elect: the steward does not speak version 1 of the protocol"))
 		return
 	}
-	l.period, l.holder.Grace = time.Duration(askMs)*time.Millisecond, election.Time(graceMs)*election.Millisecond
+	l.period, l.deadlines.Grace = time.Duration(askMs)*time.Millisecond, election.Time(graceMs)*election.Millisecond
 	l.ticker.Reset(l.period)
 }
 
@@ -154,7 +154,7 @@ func (l *link) tick() {
 		l.fail(errors.New("elect: the steward does not answer"))
 	case l.steward.leads < 0: // the input is closed, so only the exit is awaited
 		l.unanswered = unansweredMax
-		l.ticker.Reset(patience)
+		l.ticker.Reset(timeout)
 	default:
 		l.unanswered++
 		l.ask()
@@ -170,7 +170,7 @@ func (l *link) fail(why error) {
 
 func (l *link) ask() {
 	l.askDue = false
-	l.send("ask", strconv.FormatUint(l.holder.Ask(l.steward.clock.now()), 10))
+	l.send("ask", strconv.FormatUint(l.deadlines.Ask(l.steward.clock.now()), 10))
 }
 
 func (l *link) elected(name string, token int64) {
@@ -178,7 +178,7 @@ func (l *link) elected(name string, token int64) {
 	case e == nil || e.verb != "campaign" || e.link != l: // it crossed a withdraw
 		l.done(name, token, "declined")
 	case e.term == nil:
-		e.term = &term{entry: e, link: l, held: l.holder.Elected(name, token)}
+		e.term = &term{entry: e, link: l, held: l.deadlines.Elected(name, token)}
 		e.term.starts, e.term.endStarts = context.WithCancel(context.Background())
 		e.term.kept, e.term.lose = context.WithCancel(context.Background())
 		l.askDue = true
@@ -187,8 +187,8 @@ func (l *link) elected(name string, token int64) {
 
 func (l *link) promised(n uint64, ms int64) {
 	l.unanswered = 0
-	started := l.holder.Promised(l.steward.clock.now(), n, ms)
-	for _, held := range l.holder.Extended() {
+	started := l.deadlines.Promised(l.steward.clock.now(), n, ms)
+	for _, held := range l.deadlines.Extended() {
 		if e := l.steward.entries[held.Election]; e != nil && e.term != nil {
 			e.term.extend(ms)
 		}
@@ -205,7 +205,7 @@ func (l *link) expire() {
 		return
 	}
 	now := l.steward.clock.now()
-	ending, next := l.holder.Expire(now)
+	ending, next := l.deadlines.Expire(now)
 	for _, held := range ending {
 		l.send("stopping", held.Election, strconv.FormatInt(held.Token, 10))
 		l.steward.entries[held.Election].term.depose()
@@ -214,7 +214,7 @@ func (l *link) expire() {
 }
 
 func (l *link) stop(name string, token int64, why election.Reason) {
-	if l.holder.Stop(l.steward.clock.now(), name, token, why) != nil {
+	if l.deadlines.Stop(l.steward.clock.now(), name, token, why) != nil {
 		l.steward.entries[name].term.depose()
 	}
 }
@@ -252,7 +252,7 @@ func (l *link) lose() {
 	l.ticker.Stop()
 	l.alarm.Stop()
 	l.loseProbes()
-	for _, held := range l.holder.Lost() {
+	for _, held := range l.deadlines.Lost() {
 		l.steward.entries[held.Election].term.depose()
 	}
 	for n := range l.inquiries {

@@ -35,7 +35,7 @@ func TestOnce_LateAnswerStartsNoWork(t *testing.T) {
 		}
 		whenIdle(func() {
 			l.elected("job", 7)
-			l.promised(l.holder.Ask(s.clock.now()), 3_600_000)
+			l.promised(l.deadlines.Ask(s.clock.now()), 3_600_000)
 		})
 		whenIdle(func() {
 			if l.puts["1"] == nil {

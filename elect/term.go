@@ -109,7 +109,7 @@ func (t *term) depose() {
 	}
 	t.publish()
 	if s := t.link.steward; t.overdue == nil {
-		t.overdue = time.AfterFunc(time.Duration(max(t.held.Deadline-s.clock.now(), t.link.holder.Grace)), t.reportOverdue)
+		t.overdue = time.AfterFunc(time.Duration(max(t.held.Deadline-s.clock.now(), t.link.deadlines.Grace)), t.reportOverdue)
 		if s.cfg.killsOverdue() {
 			t.enforce()
 		}
@@ -124,7 +124,7 @@ func (t *term) release() {
 	if t.overdue != nil {
 		t.overdue.Stop()
 	}
-	t.link.holder.Done(t.held)
+	t.link.deadlines.Done(t.held)
 	t.publish()
 	t.killPrograms()
 	t.entry.term = nil

@@ -107,7 +107,7 @@ type Receiver interface {
 //	preparer   prepares the log's next segment
 //	keeper     reads snapshot files for peers, and writes received ones
 //	collector  frees what a state machine keeps on disk and no longer needs
-//	mender     finds and repairs damage in that
+//	repairer   finds and repairs damage in that
 //	scrubber   finds and repairs damage in the log and the snapshot
 //
 // None but the last waits for one that is listed before it, and all their queues are bounded. A turn
@@ -126,7 +126,7 @@ type Host struct {
 	network   Network
 	replay    replay
 	stall     stall
-	judging   judging
+	judging   monitoring
 	directory directory
 	mending   mending
 	scrubbing scrubbing
@@ -214,9 +214,9 @@ func Start(cfg Config) (*Host, error) {
 		wakeKeeper: make(chan struct{}, 1), mayPrepare: make(chan struct{}, 1),
 		stop: make(chan struct{}), done: make(chan struct{}),
 		published: &published{}, outdated: &published{}, changed: make(chan struct{}), mending: newMending(), scrubbing: newScrubbing(),
-		judging: judging{
-			judge: progress.NewJudge(cfg.Raft.Self, seed(cfg.Raft.Incarnation, cfg.Raft.Boot)),
-			asked: make(chan *trial, trialsPerTurn), wakeWriter: make(chan struct{}, 1),
+		judging: monitoring{
+			monitor: progress.NewMonitor(cfg.Raft.Self, seed(cfg.Raft.Incarnation, cfg.Raft.Boot)),
+			asked:   make(chan *diskTest, trialsPerTurn), wakeWriter: make(chan struct{}, 1),
 		},
 	}
 	h.turning.mu.Lock()
@@ -255,7 +255,7 @@ func (h *Host) addGroup() error {
 		snapshot, size = file, file.Data()
 	}
 	cfg := replica.GroupConfig{Raft: h.cfg.Raft, SnapshotBytes: h.cfg.SnapshotBytes, SnapshotBytesMin: h.cfg.SnapshotBytesMin, Capacity: h.cfg.Capacity}
-	cfg.Reached, cfg.Listener = h.cfg.Reached, h.judging.judge
+	cfg.Reached, cfg.Listener = h.cfg.Reached, h.judging.monitor
 	if m, ok := h.cfg.StateMachine.(Leveler); ok {
 		cfg.Raft.Needs = m.CommandLevel
 	}
@@ -269,7 +269,7 @@ func (h *Host) addGroup() error {
 		cfg.Shrinks = m.Shrinks
 	}
 	if m, ok := h.cfg.StateMachine.(quartered); ok {
-		cfg.Quarters = m.Quarters()
+		cfg.Footprint = m.Footprint()
 	}
 	h.annex = annexOf(h.cfg.StateMachine)
 	cfg.Annex = h.annex
@@ -311,7 +311,7 @@ func (h *Host) run() {
 	workers.Go(h.runSaver)
 	workers.Go(h.runKeeper)
 	workers.Go(h.runCollector)
-	workers.Go(h.runMender)
+	workers.Go(h.runRepairer)
 	workers.Go(h.runScrubber)
 	workers.Go(h.logLeaderless)
 	h.goroutines.Go(func() {

@@ -14,7 +14,7 @@ const renewal raft.GroupID = 0
 
 // scrubbing connects the scrubber with the other goroutines of a Host.
 type scrubbing struct {
-	due     chan struct{} // signals that the mender has read all values
+	due     chan struct{} // signals that the repairer has read all values
 	renew   chan struct{} // signals that the loop is to queue a renewal
 	renewed chan error    // has the writer's result
 }
@@ -23,13 +23,13 @@ func newScrubbing() scrubbing {
 	return scrubbing{make(chan struct{}, 1), make(chan struct{}, 1), make(chan error, 1)}
 }
 
-// runScrubber checks and repairs the files of the log until the Host stops. If there is a mender, that sets the times.
+// runScrubber checks and repairs the files of the log until the Host stops. If there is a repairer, that sets the times.
 func (h *Host) runScrubber() {
-	annex, hasMender := h.annex.(mendable)
+	annex, hasRepairer := h.annex.(mendable)
 	s := wal.Scrubber{
 		Rest: h.scrubPace(), RenewLog: h.renewLog, RenewSnapshot: h.renewSnapshot,
 		Found: func(d *wal.DamageError) {
-			if hasMender {
+			if hasRepairer {
 				annex.FileDamaged()
 			}
 			h.log.Warn("a file is damaged on the disk; it is written again from memory", "group", h.group, "err", d)
@@ -37,7 +37,7 @@ func (h *Host) runScrubber() {
 	}
 	for pause, failed := scrubFirst, false; ; {
 		var timer <-chan time.Time
-		if failed || !hasMender {
+		if failed || !hasRepairer {
 			timer = time.After(pause)
 		}
 		select {

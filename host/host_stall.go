@@ -62,7 +62,7 @@ func (h *Host) watchMachine(now raft.Time, out *replica.Effects) {
 
 // watchApplier acts if the applier of a leader makes no progress.
 func (h *Host) watchApplier(now raft.Time, out *replica.Effects) {
-	s, w, lasted := &h.stall, &h.stall.wait, h.judging.judge.MachineWaited()
+	s, w, lasted := &h.stall, &h.stall.wait, h.judging.monitor.MachineWaited()
 	if lasted < w.lasted {
 		if w.yielded {
 			s.longest = max(s.longest, w.lasted)
@@ -78,8 +78,8 @@ func (h *Host) watchApplier(now raft.Time, out *replica.Effects) {
 func (h *Host) yieldIfBehind(now raft.Time, out *replica.Effects) {
 	w, status := &h.stall.wait, h.core.Core().Status()
 	w.lookAt = now + raft.Time(status.Heartbeat)
-	patience := raft.Time(max(stallMin, stallTimeouts*status.ElectionMax, min(h.stall.longest, stallMax)))
-	if raft.Time(w.lasted) < patience || h.judging.judge.Verdict().Blocked { // an election needs the disks of a majority
+	timeout := raft.Time(max(stallMin, stallTimeouts*status.ElectionMax, min(h.stall.longest, stallMax)))
+	if raft.Time(w.lasted) < timeout || h.judging.monitor.Verdict().Blocked { // an election needs the disks of a majority
 		return
 	}
 	if w.asked == 0 {
@@ -91,7 +91,7 @@ func (h *Host) yieldIfBehind(now raft.Time, out *replica.Effects) {
 		w.aheadAt = 0
 	case w.aheadAt == 0:
 		w.aheadAt = now
-	case now-w.aheadAt >= patience:
+	case now-w.aheadAt >= timeout:
 		w.aheadAt, w.yielded = 0, true
 		h.log.Warn("the leader gives up leadership, since its state machine applies nothing while another member's does",
 			"group", h.group, "to", h.memberName(to), "for", time.Duration(w.lasted))

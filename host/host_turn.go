@@ -69,7 +69,7 @@ func (h *Host) takeTurn(guest bool) (again bool) {
 	asked := h.takeInbox(guest)
 	now, eager := h.clocks.now()
 	h.loop.Turn(now, eager, out)
-	h.judgeProgress(now, out)
+	h.checkProgress(now, out)
 	h.counters.turns.Add(1)
 	h.noteSoleCommit()
 	h.leisure.Store(h.core.SnapshotMayRest())
@@ -80,7 +80,7 @@ func (h *Host) takeTurn(guest bool) (again bool) {
 	h.carryOut(out)
 	h.queueRenewal()
 	h.limitReplay()
-	h.judging.endTrials()
+	h.judging.endDiskTests()
 	for _, a := range asked {
 		close(a)
 	}

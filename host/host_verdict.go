@@ -15,25 +15,25 @@ import (
 // Verdict says at which members work has waited too long, and why. docs/operate/monitoring.md explains it.
 type Verdict = progress.Verdict
 
-// judging connects a progress.Judge to the Host.
-type judging struct {
+// monitoring connects a progress.Monitor to the Host.
+type monitoring struct {
 	// Used by the loop only.
-	judge  *progress.Judge
-	status raft.Status // reused
-	told   raft.Input  // the latest raft.InputVerdict
-	trials []*trial
-	log    verdictLog
+	monitor   *progress.Monitor
+	status    raft.Status // reused
+	told      raft.Input  // the latest raft.InputVerdict
+	diskTests []*diskTest
+	log       verdictLog
 
-	asked chan *trial
+	asked chan *diskTest
 
 	stored       atomic.Uint64 // the latest raft.Seq that is durable
 	test, tested atomic.Uint64 // the writer tests the disk while they differ
 	wakeWriter   chan struct{}
 }
 
-// A trial is a test of all disks that a caller waits for.
-type trial struct {
-	progress.Trial
+// A diskTest is a test of all disks that a caller waits for.
+type diskTest struct {
+	progress.DiskTest
 	ctx    context.Context
 	enough quorum // if not nil, it also ends when these members have passed
 	over   chan struct{}
@@ -47,7 +47,7 @@ type quorum func(holds func(raft.NodeID) bool) bool
 func (h *Host) Examine(ctx context.Context) error { return h.examine(ctx, nil) }
 
 func (h *Host) examine(ctx context.Context, enough quorum) error {
-	t := &trial{ctx: ctx, enough: enough, over: make(chan struct{})}
+	t := &diskTest{ctx: ctx, enough: enough, over: make(chan struct{})}
 	for asked := h.judging.asked; ; asked = nil {
 		select {
 		case asked <- t:
@@ -88,28 +88,28 @@ func (h *Host) checkTransfer(ctx context.Context, to raft.NodeID) error {
 	return nil
 }
 
-// judgeProgress is called by the loop after each turn. It may add to out.
-func (h *Host) judgeProgress(now raft.Time, out *replica.Effects) {
+// checkProgress is called by the loop after each turn. It may add to out.
+func (h *Host) checkProgress(now raft.Time, out *replica.Effects) {
 	j := &h.judging
 	for range len(j.asked) {
 		t := <-j.asked
-		t.Trial, j.trials = j.judge.Try(), append(j.trials, t)
+		t.DiskTest, j.diskTests = j.monitor.Try(), append(j.diskTests, t)
 	}
-	if j.judge.Due(now, j.tested.Load()) {
-		was, facts := j.judge.Verdict(), h.facts(now)
-		h.obey(j.judge.Look(now, &facts), now, out)
-		v := j.judge.Verdict()
+	if j.monitor.Due(now, j.tested.Load()) {
+		was, facts := j.monitor.Verdict(), h.facts(now)
+		h.obey(j.monitor.Look(now, &facts), now, out)
+		v := j.monitor.Verdict()
 		out.Changed = out.Changed || v.Away != was.Away || v.Relieved != was.Relieved || v.Returning != was.Returning
 		h.logVerdict(now, &was, &v)
 	}
-	out.Wake = min(out.Wake, j.judge.Wake())
+	out.Wake = min(out.Wake, j.monitor.Wake())
 }
 
 func (h *Host) facts(now raft.Time) progress.Facts {
 	j, applied, cfg := &h.judging, h.applied.Load(), h.cfg.Raft.WithDefaults()
 	h.core.Core().FillStatus(&j.status)
 	f := progress.Facts{
-		Status: &j.status, Patience: progress.Patience(cfg.ElectionMax, j.status.ElectionMax),
+		Status: &j.status, Timeout: progress.Timeout(cfg.ElectionMax, j.status.ElectionMax),
 		Reports: cfg.Level >= raft.LevelProgress && !j.status.Standing.Blank(), Paused: h.core.NoRoom() || j.status.Held != 0,
 		Stored: progress.Work{Given: uint64(h.written.seq), Done: j.stored.Load()}, Tested: j.tested.Load(),
 		Machine:   progress.Step(h.stall.begun.Load()+applied+h.stall.loaded.Load(), h.core.Queued() > raft.Index(applied)),
@@ -134,7 +134,7 @@ func (h *Host) obey(o progress.Orders, now raft.Time, out *replica.Effects) {
 		signal(j.wakeWriter)
 	}
 	in := raft.Input{Kind: raft.InputVerdict, Stay: o.Stay, Abstain: o.Abstain}
-	for _, f := range j.judge.Verdict().Findings {
+	for _, f := range j.monitor.Verdict().Findings {
 		in.Stuck = append(in.Stuck, f.Member)
 	}
 	if in.Stay != j.told.Stay || in.Abstain != j.told.Abstain || !slices.Equal(in.Stuck, j.told.Stuck) {
@@ -152,11 +152,11 @@ func (h *Host) obey(o progress.Orders, now raft.Time, out *replica.Effects) {
 	}
 }
 
-// endTrials is called by the loop once it has published the verdict.
-func (j *judging) endTrials() {
-	j.trials = slices.DeleteFunc(j.trials, func(t *trial) bool {
-		passed := func(id raft.NodeID) bool { return j.judge.Passed(t.Trial, id) }
-		over := j.judge.Over(t.Trial) || t.enough != nil && t.enough(passed)
+// endDiskTests is called by the loop once it has published the verdict.
+func (j *monitoring) endDiskTests() {
+	j.diskTests = slices.DeleteFunc(j.diskTests, func(t *diskTest) bool {
+		passed := func(id raft.NodeID) bool { return j.monitor.Passed(t.DiskTest, id) }
+		over := j.monitor.Over(t.DiskTest) || t.enough != nil && t.enough(passed)
 		if over {
 			close(t.over)
 		}

@@ -59,17 +59,17 @@ func (c *Core) beginReadRound() {
 		return
 	}
 	c.round++
-	patience := c.heartbeat() / narrowPerBeat
+	timeout := c.heartbeat() / narrowPerBeat
 	for k := range c.lead.peers {
 		if p := &c.lead.peers[k]; asked(p) {
 			c.sendHeartbeat(p)
-			patience = max(patience, p.link.rtt+4*p.link.dev)
+			timeout = max(timeout, p.link.rtt+4*p.link.dev)
 		} else {
 			p.link.skipped++
 		}
 	}
 	if c.lead.widenAt == 0 || !c.roundsAreLong() { // while rounds overlap, one in each round trip goes to all
-		c.lead.widenAt = c.now + Time(patience)
+		c.lead.widenAt = c.now + Time(timeout)
 	}
 	c.answerReads() // a single voter waits for no reply
 }

@@ -107,9 +107,9 @@ func TestSecret_ChangesUnderAMaster(t *testing.T) {
 		startVoter(b, list, longTTL, secretFlag(bed, old))
 		startVoter(c, list, longTTL, secretFlag(bed, old))
 		master.NextToken()
-		further := bed.Add("further")
-		heir := further.Elect(endpointsFlag(a, c), longTTL, "--secret-file", file).Work("job")
-		further.MustLog("msg=waiting", "master=a")
+		secondary := bed.Add("further")
+		heir := secondary.Elect(endpointsFlag(a, c), longTTL, "--secret-file", file).Work("job")
+		secondary.MustLog("msg=waiting", "master=a")
 
 		for _, secrets := range []string{old + "," + next, next} {
 			writeFile(bed, file, []byte(secrets))
@@ -119,7 +119,7 @@ func TestSecret_ChangesUnderAMaster(t *testing.T) {
 				electOnce(bed, "probe", endpointsFlag(m), longTTL, secretFlag(bed, secrets))
 			}
 			a.MustLog("uses newer keys")
-			further.MustLog("uses newer keys")
+			secondary.MustLog("uses newer keys")
 		}
 		b.Stop()
 		says(bed, cli.Failed, "has another secret", "get", "x", endpointsFlag(a), secretFlag(bed, old))

@@ -24,8 +24,8 @@ import (
 )
 
 const (
-	// electionsPatience is how long an endpoint may be silent before the next one is asked too.
-	electionsPatience = 500 * time.Millisecond
+	// electionsTimeout is how long an endpoint may be silent before the next one is asked too.
+	electionsTimeout = 500 * time.Millisecond
 	// electionsEvery is how often --watch without a name lists the elections.
 	electionsEvery = time.Second
 	// electionsCurrent is how long --watch takes its view for current without an answer of a majority.
@@ -132,7 +132,7 @@ func (e *electionsCall) connect(ctx context.Context, cmd *cobra.Command, log *sl
 		return e.store.Close, err
 	}
 	id := election.Identity{Wait: election.Time(steward.DefaultTTL)}
-	e.client, err = etcdclient.Dial(ctx, e.asked, id, electionsPatience, log)
+	e.client, err = etcdclient.Dial(ctx, e.asked, id, electionsTimeout, log)
 	return e.client.Close, err
 }
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"veche/internal/daemon/cli"
-	"veche/internal/rules/chronicle"
+	"veche/internal/rules/termhistory"
 )
 
 // termReport is a term as veche elections --history -o json shows it.
@@ -28,8 +28,8 @@ type termReport struct {
 }
 
 // terms returns the history of the named election, or of all.
-func (e *electionsCall) terms(ctx context.Context, names []string, present bool) ([]chronicle.Term, error) {
-	q := chronicle.Query{Election: strings.Join(names, ""), Present: present}
+func (e *electionsCall) terms(ctx context.Context, names []string, present bool) ([]termhistory.Term, error) {
+	q := termhistory.Query{Election: strings.Join(names, ""), Present: present}
 	if e.store != nil {
 		return e.store.Terms(ctx, q)
 	}
@@ -43,7 +43,7 @@ func (e *electionsCall) dated(ctx context.Context, names []string, reports []ele
 	ctx, cancel := context.WithTimeout(ctx, electionsCurrent)
 	defer cancel()
 	terms, _ := e.terms(ctx, names, true)
-	present := map[string]chronicle.Term{}
+	present := map[string]termhistory.Term{}
 	for _, t := range terms {
 		present[t.Election] = t
 	}
@@ -71,7 +71,7 @@ func (e *electionsCall) showHistory(ctx context.Context, names []string) error {
 	if err != nil {
 		return err
 	}
-	reports, gaps := []termReport{}, chronicle.Gaps(terms)
+	reports, gaps := []termReport{}, termhistory.Gaps(terms)
 	for i, t := range terms {
 		reports = append(reports, termReport{
 			t.Election, t.Master, t.Token, dateOf(t.Since), dateOf(t.Until), string(t.Reason), t.Why(),

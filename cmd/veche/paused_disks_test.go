@@ -65,7 +65,7 @@ func TestPausedDisks_VotingStewardThatLeads(t *testing.T) {
 			m.Elect("--peers="+testbed.List(all...), "--log-level=debug")
 		}
 		all[0].App().Win("first")
-		all[0].App().Say("withdraw first") // or its voter might step aside
+		all[0].App().Say("withdraw first") // or its voter might transfer leadership
 		c.Pass(3 * time.Second)
 		leads := func(m *testbed.Member) bool { return strings.Contains(m.Log(), "LEADS") }
 		master := all[slices.IndexFunc(all, leads)]

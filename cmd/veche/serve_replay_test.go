@@ -84,7 +84,7 @@ func notifySocket(t *testing.T) (variable string, notified func() string) {
 	testenv.Check(t, err)
 	t.Cleanup(func() { systemd.Close() })
 	return "NOTIFY_SOCKET=" + systemd.LocalAddr().String(), func() string {
-		testenv.Check(t, systemd.SetDeadline(time.Now().Add(child.Patience)))
+		testenv.Check(t, systemd.SetDeadline(time.Now().Add(child.Timeout)))
 		state := make([]byte, 100)
 		n, _, err := systemd.ReadFrom(state)
 		testenv.Check(t, err)

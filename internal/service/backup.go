@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/rules/chronicle"
+	"veche/internal/rules/termhistory"
 	"veche/internal/service/api"
 	"veche/internal/service/memory"
 	"veche/internal/state/store"
@@ -281,6 +281,6 @@ func (r stateReader) Restore(snapshot io.Reader) (err error) {
 func Contents(st *store.Store) api.BackupContents {
 	return api.BackupContents{
 		Revision: int64(st.Revision()), Compact: int64(st.CompactRevision()),
-		Keys: st.Keys() - chronicle.Records(st), Size: st.Size(), Tree: treeReport(st),
+		Keys: st.Keys() - termhistory.Records(st), Size: st.Size(), Tree: treeReport(st),
 	}
 }

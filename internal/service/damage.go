@@ -19,7 +19,7 @@ import (
 
 // awaitRepair is how a reader waits for a damaged value.
 func awaitRepair(done <-chan struct{}) {
-	t := time.NewTimer(time.Duration(values.Patience))
+	t := time.NewTimer(time.Duration(values.Timeout))
 	defer t.Stop()
 	select {
 	case <-done:

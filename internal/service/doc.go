@@ -10,7 +10,7 @@
 //
 //	watch.go                   the connection to package watch
 //	lease.go renewal.go        leases, and how they are renewed
-//	warden.go                  how the leader ends them
+//	expirer.go                  how the leader ends them
 //	claim.go election.go       the queues of locks and elections
 //	member_*.go                changes of the membership
 //	write.go room.go space*.go writes, and what package capacity needs to admit them

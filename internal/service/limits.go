@@ -60,11 +60,11 @@ const (
 	briefOutage = time.Second
 	// levelCheck is how often a request that is held after a restart looks whether it may go on.
 	levelCheck = 5 * time.Millisecond
-	// leastPatience lets clients outlast the network breaks that they outlast with etcd, whose
+	// leastTimeout lets clients outlast the network breaks that they outlast with etcd, whose
 	// defaults end streams after 3 to 5 s. It is below the 5 s after which etcdctl times out.
-	leastPatience = 4 * time.Second
+	leastTimeout = 4 * time.Second
 	// leaderLossElections is the number of election timeouts to which briefOutage and
-	// leastPatience are extended.
+	// leastTimeout are extended.
 	leaderLossElections = 3
 	// pauseMax is for how long the others may go on before a member without room ends its watches. A member that only
 	// frees garbage is back sooner. A watch that is resumed may be lost to a compaction.

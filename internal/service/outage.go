@@ -13,7 +13,7 @@ import (
 //
 //	electionGrace  new requests and streams that require a leader are refused
 //	briefOutage    clients that renew leases are sent to another member
-//	patience       writes fail, and streams that require a leader end
+//	timeout       writes fail, and streams that require a leader end
 //
 // Reads wait until their deadline.
 
@@ -96,7 +96,7 @@ func (s *Service) CheckLeader() bool {
 	s.outage.note()
 	// A timeout that has grown does not keep renewals here, since it would outlast a short lease.
 	brief := max(briefOutage, leaderLossElections*time.Duration(s.cfg.ElectionMax))
-	s.outage.ring(brief, max(s.patience(), s.electionsTake()))
+	s.outage.ring(brief, max(s.timeout(), s.electionsTake()))
 	return false
 }
 
@@ -129,7 +129,7 @@ func (s *Service) RequireLeader(ctx context.Context) error {
 		return nil
 	}
 	lasted, over := s.noteOutage()
-	if left := min(electionGrace, s.patience()) - lasted; left > 0 {
+	if left := min(electionGrace, s.timeout()) - lasted; left > 0 {
 		grace, cancel := RequestContext(ctx, left)
 		defer cancel()
 		select {
@@ -143,12 +143,12 @@ func (s *Service) RequireLeader(ctx context.Context) error {
 	return nil
 }
 
-// patience returns how long after the loss of the leader a write fails.
-func (s *Service) patience() time.Duration {
+// timeout returns how long after the loss of the leader a write fails.
+func (s *Service) timeout() time.Duration {
 	if s.cfg.LeaderWait != 0 {
 		return s.cfg.LeaderWait
 	}
-	return max(leastPatience, s.electionsTake())
+	return max(leastTimeout, s.electionsTake())
 }
 
 // electionsTake returns how long it may take to elect a leader with the timing in force.

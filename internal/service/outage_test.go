@@ -31,7 +31,7 @@ func (n waitingNode) Propose(ctx context.Context, command []byte) (host.Result, 
 	}
 }
 
-// loseLeader returns a service with the default patience that has no leader for the given time.
+// loseLeader returns a service with the default timeout that has no leader for the given time.
 func loseLeader(t *testing.T, electionMax, outage time.Duration) *Service {
 	s, n := newService(t)
 	node := waitingNode{n, make(chan struct{})}

@@ -120,7 +120,7 @@ func TestPropose_WaitsForRoomInTheLog(t *testing.T) {
 		}{
 			{"a snapshot", time.Second, 2 * time.Second, nil},
 			{"a full disk", time.Hour, 0, host.ErrLogFull},
-			{"the leader's disk", time.Hour, time.Duration(capacity.LogPatience) + time.Second, host.ErrLogFull},
+			{"the leader's disk", time.Hour, time.Duration(capacity.LogTimeout) + time.Second, host.ErrLogFull},
 			{"still full", time.Hour, 0, host.ErrLogFull},
 			{"room again", 0, 0, nil},
 			{"the next snapshot", time.Second, 2 * time.Second, nil},

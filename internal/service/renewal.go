@@ -16,7 +16,7 @@ import (
 )
 
 // Every member renews the sessions of its clients, many at a time: by a read if they are kept, and
-// otherwise by a command; see renewal_log.go. Package leases has the rules, and warden.go the leader's part.
+// otherwise by a command; see renewal_log.go. Package leases has the rules, and expirer.go the leader's part.
 
 // A Renewal is one read or command that renews the sessions of many clients.
 type Renewal struct {
@@ -192,7 +192,7 @@ func (l *renewalLoad) note(sessions int) {
 }
 
 // renewAtOnce returns a Renewal that is done, or nil if the lease needs another member, the disk or a wait.
-// The store cannot change between the read and its note, so the warden hears that before a LeaseClose is applied.
+// The store cannot change between the read and its note, so the expirer hears that before a LeaseClose is applied.
 func (s *Service) renewAtOnce(id store.Lease) (r *Renewal) {
 	n, ok := s.cfg.Node.(interface {
 		TryRead(func(host.StateMachine)) bool

@@ -28,7 +28,7 @@ func (s *Service) runRequest(caller context.Context, reads bool, try func(contex
 		return host.ErrNoRoom
 	case brief.Leader == 0:
 		lasted, _ := s.noteOutage()
-		left := s.patience() - lasted
+		left := s.timeout() - lasted
 		if reads && s.cfg.LeaderWait >= 0 {
 			left = s.cfg.RequestTimeout
 		}

@@ -24,7 +24,7 @@ type Volume interface {
 }
 
 // room feeds the rules of package capacity with this member's memory, disk and store. It implements
-// replica.Quarters.
+// replica.Footprint.
 type room struct {
 	machine *Machine
 	loan    *memory.Loan // the store's memory, of which clients may borrow
@@ -133,13 +133,13 @@ func (r *room) measure(within time.Duration) {
 	}
 }
 
-// Room implements replica.Quarters.
+// Room implements replica.Footprint.
 func (r *room) Room() raft.Room {
 	defer r.mu.Unlock()
 	return r.lock().Room(r.now())
 }
 
-// Takes implements replica.Quarters. It measures the volume itself, since a replay comes before Space.Run.
+// Takes implements replica.Footprint. It measures the volume itself, since a replay comes before Space.Run.
 func (r *room) Takes(l *capacity.Limits, command []byte) bool {
 	m := r.lock()
 	takes, stale := m.Takes(l, r.machine.store, command), m.Stale()
@@ -156,7 +156,7 @@ func (r *room) Takes(l *capacity.Limits, command []byte) bool {
 	return r.lock().Takes(l, r.machine.store, command)
 }
 
-// Disk implements replica.Quarters.
+// Disk implements replica.Footprint.
 func (r *room) Disk(needed bool) (logLimit, spare int64, tidies bool) {
 	m := r.lock()
 	defer r.mu.Unlock()

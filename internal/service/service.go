@@ -75,7 +75,7 @@ type Service struct {
 	timers     lazytimer.Queue
 	renewals   renewals
 	inLog      logRenewals
-	warden     *warden
+	expirer    *expirer
 	visits     *Visits
 	termsDue   chan struct{}
 	reasons    sync.Map // see explainLate
@@ -95,7 +95,7 @@ func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, outage: newOutage(), renewals: newRenewals(), valueTurns: semaphore.NewWeighted(valueTurns)}
 	cfg.Node.View(func(sm host.StateMachine) { s.room, s.operations = &sm.(*Machine).room, &sm.(*Machine).operations })
 	cfg.Node.View(func(sm host.StateMachine) { s.memory, s.disk = &sm.(*Machine).memory, sm.(*Machine).disk })
-	cfg.Node.View(func(sm host.StateMachine) { s.auth, s.warden = &sm.(*Machine).auth, sm.(*Machine).warden })
+	cfg.Node.View(func(sm host.StateMachine) { s.auth, s.expirer = &sm.(*Machine).auth, sm.(*Machine).expirer })
 	cfg.Node.View(func(sm host.StateMachine) { s.visits, s.termsDue = sm.(*Machine).visits, sm.(*Machine).termsDue })
 	s.inLog.wake = make(chan struct{}, 1)
 	s.live, _ = cfg.Node.(LiveNode)
@@ -106,7 +106,7 @@ func New(cfg Config) *Service {
 // Run renews and ends leases, and passes changes to watches, until Config.Running ends.
 func (s *Service) Run() {
 	var all sync.WaitGroup
-	all.Go(s.runWarden)
+	all.Go(s.runExpirer)
 	all.Go(s.runTerms)
 	all.Go(func() { s.renewals.run(s.cfg.Running, s.carryOut) })
 	all.Go(func() { s.inLog.run(s.cfg.Running, s.carryOutInLog) })

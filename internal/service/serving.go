@@ -63,7 +63,7 @@ func (s *Service) Returning() bool { return s.cfg.Node.Brief().Returning }
 // A client that is in a hurry, as for a renewal, waits only briefly then.
 func (s *Service) AwaitLevel(ctx context.Context, hurry bool) {
 	for b := s.cfg.Node.Brief(); b.Returning && !b.Away; b = s.cfg.Node.Brief() {
-		if lasted := s.LeaderlessFor(); b.Leader == 0 && (lasted >= s.patience() || hurry && lasted >= briefOutage) {
+		if lasted := s.LeaderlessFor(); b.Leader == 0 && (lasted >= s.timeout() || hurry && lasted >= briefOutage) {
 			return
 		}
 		select {

@@ -9,7 +9,7 @@ import (
 
 	"veche/host"
 	"veche/internal/consensus/replica"
-	"veche/internal/rules/chronicle"
+	"veche/internal/rules/termhistory"
 	"veche/internal/service/memory"
 	"veche/internal/service/watch"
 	"veche/internal/state/store"
@@ -23,32 +23,32 @@ type Machine struct {
 	operations operations // executed on this member; no part of the state
 	uncounted  raft.Index // the last entry that operations leaves out
 
-	store  *store.Store
-	disk   *values.Disk // nil if all values are in memory
-	ticked time.Time    // when this member applied the last Tick; no part of the state
-	feed   *watch.Feed  // tells watches of changes
-	room   room         // how much the store may grow
-	auth   authFeed     // has the users and roles
-	warden *warden      // ends leases while this member leads
-	halted error        // see Halted
-	memory machineMemory
-	lost   bool // the store is not whole, since a snapshot or a value could not be read
+	store   *store.Store
+	disk    *values.Disk // nil if all values are in memory
+	ticked  time.Time    // when this member applied the last Tick; no part of the state
+	feed    *watch.Feed  // tells watches of changes
+	room    room         // how much the store may grow
+	auth    authFeed     // has the users and roles
+	expirer *expirer     // ends leases while this member leads
+	halted  error        // see Halted
+	memory  machineMemory
+	lost    bool // the store is not whole, since a snapshot or a value could not be read
 
 	follower atomic.Pointer[TreeFollower] // nil without a port for ZooKeeper
 	visits   *Visits
 
-	ledger   *chronicle.Ledger // no part of the state
-	termsDue chan struct{}     // the ledger has something to write
+	ledger   *termhistory.Ledger // no part of the state
+	termsDue chan struct{}       // the ledger has something to write
 
 	cloning sync.Mutex // held by a reader that clones the store
 }
 
 // NewMachine returns a Machine with an empty store.
 func NewMachine() *Machine {
-	m := &Machine{store: store.New(), feed: watch.NewFeed(), warden: newWarden(), visits: newVisits()}
+	m := &Machine{store: store.New(), feed: watch.NewFeed(), expirer: newExpirer(), visits: newVisits()}
 	m.room = room{machine: m, loan: new(memory.Loan), began: time.Now(), wake: make(chan struct{}, 1), freed: make(chan struct{}, 1)}
 	m.memory.unclaimed = new(unclaimedResults)
-	m.ledger, m.termsDue = chronicle.NewLedger(m.store), make(chan struct{}, 1)
+	m.ledger, m.termsDue = termhistory.NewLedger(m.store), make(chan struct{}, 1)
 	m.room.note(m.store)
 	m.auth.note(m.store)
 	return m
@@ -85,7 +85,7 @@ func (m *Machine) Apply(e host.Entry) any {
 	m.noteTerms(e, res, revision)
 	m.checkMemory(e, m.room.note(m.store))
 	m.auth.note(m.store)
-	m.warden.applied(m.store, e, res)
+	m.expirer.applied(m.store, e, res)
 	m.visits.applied(m.store.Tree(), res.Tree, e.Index <= m.uncounted) // before the follower closes connections
 	if f := m.follower.Load(); f != nil && res.Tree != nil {
 		(*f).Applied(res.Tree)
@@ -152,8 +152,8 @@ func (m *Machine) Annex() replica.Annex {
 	return noDisk{m}
 }
 
-// Quarters returns what limits the store, for package host.
-func (m *Machine) Quarters() replica.Quarters { return &m.room }
+// Footprint returns what limits the store, for package host.
+func (m *Machine) Footprint() replica.Footprint { return &m.room }
 
 // noDisk is the Annex of a Machine whose values are all in memory. It refuses checkpoints.
 type noDisk struct{ m *Machine }
@@ -188,11 +188,11 @@ func (m *Machine) Restore(snapshot io.Reader) error {
 }
 
 func (m *Machine) replace(s *store.Store) {
-	m.store, m.ledger = s, chronicle.NewLedger(s)
+	m.store, m.ledger = s, termhistory.NewLedger(s)
 	m.room.note(m.store)
 	m.room.measure(0) // the transfer has written files
 	m.auth.note(m.store)
-	m.warden.restored(m.store)
+	m.expirer.restored(m.store)
 	m.visits.restored(m.store.Tree())
 	m.feed.Notify()
 }

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/rules/chronicle"
 	"veche/internal/rules/election"
+	"veche/internal/rules/termhistory"
 	"veche/internal/state/store"
 	"veche/raft"
 )
@@ -34,7 +34,7 @@ func (m *Machine) noteTerms(e host.Entry, res *store.Result, before store.Revisi
 	if !e.Asked && e.Index <= m.uncounted {
 		date = func() int64 { return 0 }
 	}
-	event := chronicle.Event{Command: e.Data, Kind: res.Kind, Before: before, Date: date}
+	event := termhistory.Event{Command: e.Data, Kind: res.Kind, Before: before, Date: date}
 	if res.Err == nil && m.ledger.Applied(m.store, event) {
 		notify(m.termsDue)
 	}
@@ -43,7 +43,7 @@ func (m *Machine) noteTerms(e host.Entry, res *store.Result, before store.Revisi
 func unixMillis() int64 { return time.Now().UnixMilli() }
 
 // Terms returns the history of those elections whose queues the caller may read. local is as for Read.
-func (s *Service) Terms(ctx context.Context, q chronicle.Query, local bool) (terms []chronicle.Term, err error) {
+func (s *Service) Terms(ctx context.Context, q termhistory.Query, local bool) (terms []termhistory.Term, err error) {
 	var clone *store.Store // the elections may be many
 	var rights store.Rights
 	permit := func(name string) error {
@@ -55,22 +55,22 @@ func (s *Service) Terms(ctx context.Context, q chronicle.Query, local bool) (ter
 			clone = m.clone()
 			return rights.Identified()
 		}
-		terms = chronicle.Read(m.store, terms, q)
+		terms = termhistory.Read(m.store, terms, q)
 		return permit(q.Election)
 	})
 	if err != nil {
 		return nil, err
 	}
 	if clone != nil {
-		hidden := func(t chronicle.Term) bool { return permit(t.Election) != nil }
-		terms = slices.DeleteFunc(chronicle.Read(clone, terms, q), hidden)
+		hidden := func(t termhistory.Term) bool { return permit(t.Election) != nil }
+		terms = slices.DeleteFunc(termhistory.Read(clone, terms, q), hidden)
 	}
 	return terms, nil
 }
 
 // RevokeFor is Revoke with a reason for the terms that it ends. A revocation whose request has failed may still be
 // committed, and then gets that reason too. If the lease has expired, its terms get only the date.
-func (s *Service) RevokeFor(ctx context.Context, id store.Lease, why chronicle.Note) (Header, error) {
+func (s *Service) RevokeFor(ctx context.Context, id store.Lease, why termhistory.Note) (Header, error) {
 	h, err := s.Revoke(ctx, id)
 	refusals := []error{store.ErrPermissionDenied, store.ErrUserEmpty, store.ErrInvalidToken}
 	if err == nil || errors.Is(err, store.ErrLeaseNotFound) {
@@ -83,7 +83,7 @@ func (s *Service) RevokeFor(ctx context.Context, id store.Lease, why chronicle.N
 }
 
 // explainLate waits for the end of a lease. The next failed attempt to revoke it takes over.
-func (s *Service) explainLate(ctx context.Context, id store.Lease, why *chronicle.Note) {
+func (s *Service) explainLate(ctx context.Context, id store.Lease, why *termhistory.Note) {
 	defer s.reasons.CompareAndDelete(id, why)
 	for until := time.Now().Add(lateReasonMax); time.Now().Before(until); {
 		if latest, _ := s.reasons.Load(id); latest != why {
@@ -103,7 +103,7 @@ func (s *Service) explainLate(ctx context.Context, id store.Lease, why *chronicl
 
 // explain passes a note to all members, if it concerns a term whose key the caller may write. revoked means that the
 // caller may have ended the lease.
-func (s *Service) explain(ctx context.Context, id store.Lease, why chronicle.Note, revoked bool) {
+func (s *Service) explain(ctx context.Context, id store.Lease, why termhistory.Note, revoked bool) {
 	ended := false
 	s.cfg.Node.View(func(sm host.StateMachine) {
 		m := sm.(*Machine)
@@ -111,7 +111,7 @@ func (s *Service) explain(ctx context.Context, id store.Lease, why chronicle.Not
 		if !revoked || len(terms) == 0 {
 			terms = m.ledger.Undated(m.store, id, why)
 		}
-		ended = slices.ContainsFunc(terms, func(t chronicle.Term) bool {
+		ended = slices.ContainsFunc(terms, func(t termhistory.Term) bool {
 			start, end := election.KeysOf(t.Election, t.Lease)
 			return rightsIn(ctx, m.store).Write([]byte(start), []byte(end)) == nil
 		})
@@ -154,16 +154,16 @@ func (s *Service) runTerms() {
 // writeTerms writes what is due, and returns how long to pause. Brief terms are due from briefAt, which it moves.
 func (s *Service) writeTerms(briefAt *time.Time) time.Duration {
 	var clone *store.Store
-	var unwritten []chronicle.Term
+	var unwritten []termhistory.Term
 	err := s.readMachine(s.cfg.Running, true, func(m *Machine) error {
-		clone, unwritten = m.clone(), m.ledger.Unwritten(chronicle.Query{})
+		clone, unwritten = m.clone(), m.ledger.Unwritten(termhistory.Query{})
 		return nil
 	})
 	if err != nil || s.State().Role != raft.Leader {
 		notify(s.termsDue)
 		return termsPause
 	}
-	due := chronicle.Due(clone, unwritten, unixMillis(), time.Now().After(*briefAt))
+	due := termhistory.Due(clone, unwritten, unixMillis(), time.Now().After(*briefAt))
 	if due.Brief > 0 {
 		*briefAt = time.Now().Add(time.Duration(due.Brief) * briefPause)
 	}

@@ -40,10 +40,10 @@ func TestExpiries_AfterASnapshotAndARestore(t *testing.T) {
 	const ended, stayed, moved = -1, 2, 3
 	vs, tree := newVisits(), znode.New(0)
 	for _, id := range []int64{ended, stayed, moved} {
-		vs.Add(&Visit{Holder: znode.Holder{Session: id, Attachment: 1}, Address: "here"})
+		vs.Add(&Visit{Owner: znode.Owner{Session: id, Attachment: 1}, Address: "here"})
 	}
 	for _, id := range []int64{stayed, moved, moved} {
-		tree.Attach(&znode.Command{Holder: znode.Holder{Session: id}, Hash: [32]byte{1}})
+		tree.Attach(&znode.Command{Owner: znode.Owner{Session: id}, Hash: [32]byte{1}})
 	}
 	vs.restored(tree)
 	if text := expiriesOf(vs); len(vs.bySession) != 1 || vs.Report(stayed) == nil || !strings.HasSuffix(text, "behind\" session=0xffffffffffffffff client=here\n") {

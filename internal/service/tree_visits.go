@@ -12,7 +12,7 @@ import (
 // A Visit is the latest connection of a ZooKeeper session, if that was made to this member. It outlasts the connection,
 // so that the owner of a node is known until its session ends or moves.
 type Visit struct {
-	znode.Holder
+	znode.Owner
 	Address string
 	Began   time.Time
 
@@ -92,7 +92,7 @@ func (vs *Visits) restored(t *znode.Tree) {
 		if _, exists := t.Session(id); !exists {
 			vs.expiries.add(expiry{session: id, client: v.Address})
 		}
-		if !t.Holds(v.Holder) {
+		if !t.Holds(v.Owner) {
 			delete(vs.bySession, id)
 		}
 	}

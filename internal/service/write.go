@@ -178,7 +178,7 @@ func (s *Service) release(growth capacity.Growth, applied bool) {
 // snapshot is saved.
 func (s *Service) awaitsLog() (waits bool) {
 	if !s.State().SnapshotFailed {
-		s.room.with(func(m *capacity.Member) { waits = m.Memory != 0 && m.Waits(capacity.LogPatience, s.room.now()) })
+		s.room.with(func(m *capacity.Member) { waits = m.Memory != 0 && m.Waits(capacity.LogTimeout, s.room.now()) })
 	}
 	return waits
 }

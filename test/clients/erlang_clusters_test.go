@@ -80,7 +80,7 @@ func TestErlang_BlueAndGreenHaveOneMaster(t *testing.T) {
 
 // Goal: a frozen master of another cluster is waited for until its term is over, and no longer. Method: wake it as
 // soon as the other one has begun. The connection outlasts the test.
-func TestErlang_FrozenMasterOfAnotherClusterIsOutwaited(t *testing.T) {
+func TestErlang_FrozenMasterOfAnotherClusterIsWaitedOut(t *testing.T) {
 	t.Parallel()
 	blue, green := blueAndGreen(t, 8000)
 	blue.is(`{ok, Term} = veche:term(job), ok`, "ok")

@@ -171,7 +171,7 @@ func TestErlang_ReadmeWithMix(t *testing.T) {
 }
 
 // Goal: each orderly end of an Erlang node releases its term. Method: the TTL is longer than the test's
-// patience, so an empty queue proves a release.
+// timeout, so an empty queue proves a release.
 func TestErlang_EveryEndHandsOver(t *testing.T) {
 	t.Parallel()
 	startService(t).everyEnd(t)
@@ -264,12 +264,12 @@ func (p *erlangProject) shell(name, command string) *erlangShell {
 	return n
 }
 
-func (n *erlangShell) end(patience time.Duration) error {
+func (n *erlangShell) end(timeout time.Duration) error {
 	if n.ended {
 		return nil
 	}
 	n.ended = true
-	return n.End(patience)
+	return n.End(timeout)
 }
 
 // printed consumes the first line that contains a text, and returns what follows it.

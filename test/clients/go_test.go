@@ -251,7 +251,7 @@ func (s service) closeGivesUp(t *testing.T) {
 }
 
 // closeWithEndedContext ends the one context of Lead and Close, as a signal does. The TTL is longer than
-// the test's patience, so an empty queue proves a release.
+// the test's timeout, so an empty queue proves a release.
 func (s service) closeWithEndedContext(t *testing.T) {
 	b := s.start(t, elect.Config{})
 	for _, stubborn := range []bool{false, true} {

@@ -31,7 +31,7 @@ const (
 
 // Goal: with the files of gunicorn.md, one worker of all machines runs the job and hands it over, all
 // workers take locks, and no voter notices. Method: run gunicorn, kill the master, reload and recycle the
-// workers. The TTL is longer than the test's patience, so each new master proves a release.
+// workers. The TTL is longer than the test's timeout, so each new master proves a release.
 func TestPython_Gunicorn(t *testing.T) {
 	t.Parallel()
 	p := newProject(t)

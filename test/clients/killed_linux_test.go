@@ -26,7 +26,7 @@ func TestKilledMaster_Python(t *testing.T) {
 }
 
 // Goal: when a master's application is killed, the standby begins with a larger token.
-// Method: two puppets have real stewards and a real server. Their TTL is longer than the test's patience.
+// Method: two puppets have real stewards and a real server. Their TTL is longer than the test's timeout.
 func replaceKilledMaster(t *testing.T, env []string, puppet ...string) {
 	s := startService(t)
 	program := t.TempDir() + "/veche"

@@ -20,8 +20,8 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// patience only catches what hangs.
-const patience = 3 * time.Minute
+// timeout only catches what hangs.
+const timeout = 3 * time.Minute
 
 // compacted is the revision at which the fixtures of three servers were compacted.
 const compacted = 5
@@ -41,7 +41,7 @@ func equal(t testing.TB, what, got, want string) {
 }
 
 func deadline(t *testing.T) context.Context {
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	t.Cleanup(cancel)
 	return ctx
 }

@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 	"testing"
 
-	"veche/internal/rules/chronicle"
+	"veche/internal/rules/termhistory"
 	"veche/test/internal/releases"
 )
 
@@ -14,15 +14,15 @@ func TestHistory_IsReadAndWrittenAsReleased(t *testing.T) {
 	for _, r := range releases.Since("ff59c225") {
 		var records map[string]string
 		check(t, json.Unmarshal([]byte(text(t, fixture(t, r.Commit+"/voters-edited"), "records.json")), &records))
-		reasons := map[chronicle.Reason]bool{}
+		reasons := map[termhistory.Reason]bool{}
 		for key, value := range records {
-			term, ok := chronicle.ParseRecord([]byte(key), []byte(value))
+			term, ok := termhistory.ParseRecord([]byte(key), []byte(value))
 			if k, v := term.Record(); !ok || string(k) != key || string(v) != value {
 				t.Errorf("%s=%q is read as %+v, and written as %s=%q", key, value, term, k, v)
 			}
 			reasons[term.Reason] = true
 		}
-		for _, want := range []chronicle.Reason{"", chronicle.Finished, chronicle.Failed, chronicle.Died} {
+		for _, want := range []termhistory.Reason{"", termhistory.Finished, termhistory.Failed, termhistory.Died} {
 			if !reasons[want] {
 				t.Errorf("%s has no term with the reason %q", r.Commit, want)
 			}

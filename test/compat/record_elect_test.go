@@ -14,7 +14,7 @@ import (
 
 	"veche/internal/dev/pgserver"
 	"veche/internal/dev/testbed"
-	"veche/internal/rules/chronicle"
+	"veche/internal/rules/termhistory"
 )
 
 // This file records what veche elect stores.
@@ -62,12 +62,12 @@ func (r recorder) edited(t *testing.T) {
 	s.Until("each term has its record", func() bool {
 		ended := endedTerms(s, s.do("elections --history -ojson "+at))
 		found, err := pb.NewKVClient(s.a.Conn()).Range(s.Context(),
-			&pb.RangeRequest{Key: []byte(chronicle.Prefix), RangeEnd: []byte("/veche/terms0")})
+			&pb.RangeRequest{Key: []byte(termhistory.Prefix), RangeEnd: []byte("/veche/terms0")})
 		check(t, err)
 		n := 0
 		for _, kv := range found.Kvs {
 			records[string(kv.Key)] = string(kv.Value)
-			if term, _ := chronicle.ParseRecord(kv.Key, kv.Value); term.Reason != "" {
+			if term, _ := termhistory.ParseRecord(kv.Key, kv.Value); term.Reason != "" {
 				n++
 			}
 		}

@@ -11,7 +11,7 @@ import (
 
 // run returns the standard output of a program. An error has the rest of its output.
 func run(dir, program string, args ...string) (string, error) {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*patience)
+	ctx, cancel := context.WithTimeout(context.Background(), 5*timeout)
 	defer cancel()
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, program, args...)

@@ -96,7 +96,7 @@ func (s *site) serves(route string) bool {
 }
 
 func (s *site) servesGRPC(method string) bool {
-	wait := patience
+	wait := timeout
 	if slices.Contains([]string{"Watch", "Observe", "Lock", "Campaign"}, path.Base(method)) {
 		wait = time.Second // these may stay silent if they are served
 	}

@@ -261,7 +261,7 @@ func TestCommand_MovesToAnotherEndpoint(t *testing.T) {
 	b.Out.Expect("runs")
 }
 
-// Goal: a round trip of more than the patience with an endpoint, a tenth of the TTL, does no harm.
+// Goal: a round trip of more than the timeout with an endpoint, a tenth of the TTL, does no harm.
 func TestCommand_OverASlowNetwork(t *testing.T) {
 	s := newShell(t, 1, testbed.Options{})
 	var addrs []string

@@ -19,13 +19,13 @@ import (
 type incumbent struct {
 	*testbed.Application
 	bed   *testbed.Cluster
-	rules rules.Holder
+	rules rules.Deadlines
 	held  *rules.Held
 	heard []string // all lines but promises
 }
 
 func winAndKeep(bed *testbed.Cluster, app *testbed.Application) *incumbent {
-	m := &incumbent{Application: app, bed: bed, rules: rules.Holder{Grace: 200 * rules.Millisecond}}
+	m := &incumbent{Application: app, bed: bed, rules: rules.Deadlines{Grace: 200 * rules.Millisecond}}
 	m.held = m.rules.Elected("job", app.Win("job"))
 	m.keep(time.Second)
 	return m

@@ -114,12 +114,12 @@ func (s setting) draw(random *rand.Rand, n int) (faults []string) {
 }
 
 // suffer plays a fault against the present master or Raft's leader, awaits its consequence, and repairs it.
-// It reports whether the fault began before the next term did, and before that leader stepped aside.
+// It reports whether the fault began before the next term did, and before that leader transferred leadership.
 func (w *world) suffer(fault string) (hit bool) {
-	moves := w.movesAside()
+	moves := w.movesLeadership()
 	leader := w.raftLeader()
 	old, begun := w.inflict(fault, leader)
-	missed := strings.HasSuffix(fault, "leader") && w.movesAside() != moves
+	missed := strings.HasSuffix(fault, "leader") && w.movesLeadership() != moves
 	switch {
 	case strings.HasSuffix(fault, "leader"):
 		w.raftLeader(leader)
@@ -143,8 +143,8 @@ func (w *world) suffer(fault string) (hit bool) {
 	return !missed && (next == old.token || after > 0)
 }
 
-// movesAside returns how often the voter of a master has given Raft's leadership away.
-func (w *world) movesAside() (n int) {
+// movesLeadership returns how often the voter of a master has given Raft's leadership away.
+func (w *world) movesLeadership() (n int) {
 	for _, s := range w.voters {
 		n += strings.Count(s.log(), "moved Raft's leadership")
 	}

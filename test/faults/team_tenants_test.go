@@ -93,7 +93,7 @@ func (g *tenancy) change(nodes []*site) {
 }
 
 // settle waits until just the present keys run on some nodes, and none has over a tenth more than its share.
-// Tenants move one at a time, so the patience is for each step by which the busiest node is relieved.
+// Tenants move one at a time, so the timeout is for each step by which the busiest node is relieved.
 func (g *tenancy) settle(after string, nodes []*site) {
 	g.t.Helper()
 	began, want := time.Now(), slices.Sorted(maps.Keys(g.present))

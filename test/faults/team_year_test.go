@@ -82,7 +82,7 @@ func (y *year) shuffled(sites []*site) []*site {
 }
 
 // step carries out a change, stops each node, and reports the times. A cluster that follows another one has to
-// outwait the terms of that, which is the wait.
+// wait out the terms of that, which is the wait.
 func (y *year) step(what string, wait time.Duration, change func()) {
 	y.notef("%s", what)
 	during := y.vacancy(change)

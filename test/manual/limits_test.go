@@ -183,7 +183,7 @@ func namedLimits(t *testing.T) []namedLimit {
 		{limit: listen.LimitDisk, value: "the store that [the disks of a majority](../operate/sizing.md#the-three-limits) hold"},
 		{limit: listen.LimitLog, value: fmt.Sprintf("at most a tenth of the memory and a 16th of the disk; "+
 			"a write waits for a snapshot until it times out, %v at most",
-			time.Duration(capacity.LogPatience)), setting: "`--max-log-bytes`"},
+			time.Duration(capacity.LogTimeout)), setting: "`--max-log-bytes`"},
 		{limit: listen.LimitLearners, value: strconv.Itoa(service.LearnersMax)},
 	}
 }

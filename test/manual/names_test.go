@@ -39,7 +39,7 @@ func TestPages_NamesExist(t *testing.T) {
 }
 
 // Goal: ARCHITECTURE.md names each part of the tree. Method: its tables have each top folder with Go files,
-// each test suite and each wing, between backquotes. test/tree checks the packages of the wings.
+// each test suite and each layer, between backquotes. test/tree checks the packages of the layers.
 func TestArchitecture_NamesEveryPart(t *testing.T) {
 	named := map[string]bool{}
 	for _, line := range Parse("", Read(t, "ARCHITECTURE.md")).Prose {

@@ -41,7 +41,7 @@ func startEtcd(s *side) {
 }
 
 func etcdRole(m *testbed.Member) (serves, leads bool) {
-	ctx, cancel := context.WithTimeout(context.Background(), child.Patience)
+	ctx, cancel := context.WithTimeout(context.Background(), child.Timeout)
 	defer cancel()
 	status, _ := pb.NewMaintenanceClient(m.Conn()).Status(ctx, &pb.StatusRequest{})
 	return status.GetLeader() != 0, status.GetLeader() == status.GetHeader().GetMemberId()
@@ -90,7 +90,7 @@ func (s *side) calls(prepare func(c *clientv3.Client, caller int) call) work {
 	}
 	preparing.Wait()
 	return requests(func(caller int) error {
-		ctx, cancel := context.WithTimeout(context.Background(), child.Patience)
+		ctx, cancel := context.WithTimeout(context.Background(), child.Timeout)
 		defer cancel()
 		return all[caller](ctx)
 	})
@@ -186,7 +186,7 @@ func putsDuringCatchUp(s *side) work {
 		defer timing.Wait()
 		timing.Go(func() {
 			began := time.Now()
-			if testenv.Await(child.Patience, 10*time.Millisecond, func() bool { return caughtUp(s.Context()) == nil }) {
+			if testenv.Await(child.Timeout, 10*time.Millisecond, func() bool { return caughtUp(s.Context()) == nil }) {
 				fmt.Printf("  %-15s caught up after %.2f s\n", s.system(), time.Since(began).Seconds())
 			}
 		})

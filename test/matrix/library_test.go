@@ -40,7 +40,7 @@ func startLibrary(s *side) {
 
 func ask(m *testbed.Member, task line) (r report, err error) {
 	m.Process().Say(string(must(json.Marshal(task))))
-	answer, ok := m.Process().Out.Next(time.After(2**length + child.Patience))
+	answer, ok := m.Process().Out.Next(time.After(2**length + child.Timeout))
 	if !ok {
 		return r, errors.New("a member does not answer")
 	}
@@ -57,7 +57,7 @@ func libraryRole(m *testbed.Member) (serves, leads bool) {
 
 // fillLog proposes a command for each key, since the state is only a counter.
 func fillLog(s *side) {
-	testenv.Check(s, errOf(ask(s.ranked[0], line{"Proposers": 512, "Commands": s.keys(), "For": child.Patience})))
+	testenv.Check(s, errOf(ask(s.ranked[0], line{"Proposers": 512, "Commands": s.keys(), "For": child.Timeout})))
 }
 
 func commands(bytes int) func(*side) work {

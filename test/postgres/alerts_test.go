@@ -62,7 +62,7 @@ func (g watchedTeam) stop(m *testbed.Member) {
 }
 
 // mustFireOnly waits for an alert about the election job, and checks that no other of candidates has ever fired.
-// It waits in two steps, since an alert may be pending for longer than the test bed's patience.
+// It waits in two steps, since an alert may be pending for longer than the test bed's timeout.
 func (g watchedTeam) mustFireOnly(alert string) {
 	g.Helper()
 	g.holds(fmt.Sprintf(`count_over_time(ALERTS{alertname=%q}[1h]) > 30 or ALERTS{alertstate="firing"}`, alert))

@@ -42,8 +42,8 @@ func (s *storm) victim() *testbed.Member {
 }
 
 func (s *storm) mend(m *testbed.Member) {
-	if mend := s.ailing[m]; mend != nil {
-		delete(s.ailing, m)
+	if mend := s.unhealthy[m]; mend != nil {
+		delete(s.unhealthy, m)
 		s.Notef("%s is mended", m)
 		mend()
 	}
@@ -58,20 +58,20 @@ func (s *storm) mendAll() {
 func (s *storm) kill() {
 	m := s.victim()
 	m.Kill()
-	s.ailing[m] = func() { s.boot(m) }
+	s.unhealthy[m] = func() { s.boot(m) }
 }
 
 func (s *storm) pause() {
 	m := s.victim()
 	m.Pause()
-	s.ailing[m] = m.Resume
+	s.unhealthy[m] = m.Resume
 }
 
 func (s *storm) cut() {
 	m := s.victim()
 	s.Notef("%s is cut off", m)
 	s.links[m].Cut(true)
-	s.ailing[m] = func() { s.links[m].Cut(false) }
+	s.unhealthy[m] = func() { s.links[m].Cut(false) }
 }
 
 // drop makes the connection of a member lose everything.
@@ -99,7 +99,7 @@ func (s *storm) loseHints() {
 	for other, link := range s.links {
 		link.Deaf.Store(other == m)
 	}
-	s.ailing[m] = func() { s.links[m].Deaf.Store(false) }
+	s.unhealthy[m] = func() { s.links[m].Deaf.Store(false) }
 }
 
 // freezeHints lets a commit of the application hold the lock of all notifications, until a hint has failed for that.
@@ -125,7 +125,7 @@ func (s *storm) delay(parts ...string) func() {
 		trap := s.links[m].Catch(parts...)
 		s.work(stormTTL / 4)
 		m.App().Say("withdraw job\ncampaign job")
-		s.ailing[m] = func() {
+		s.unhealthy[m] = func() {
 			if s.links[m].Deliver(trap) {
 				s.occurred["late requests"]++
 			}
@@ -150,7 +150,7 @@ func (s *storm) slowLink(least, most time.Duration) func() {
 			}
 			<-time.After(by)
 		})
-		s.ailing[m] = func() {
+		s.unhealthy[m] = func() {
 			s.links[m].Tap(func(string) {})
 			s.occurred["shared renewals"] += int(shared.Load())
 		}
@@ -181,7 +181,7 @@ func (s *storm) busyPool() {
 	go func() { ended <- pooler.Occupy(ctx, each) }()
 	s.aim(pooler.Addr())
 	s.sql("select pg_terminate_backend(pid) from pg_stat_activity where application_name = 'veche'")
-	s.ailing[m] = func() {
+	s.unhealthy[m] = func() {
 		stop()
 		s.aim(s.db.Addr())
 		testenv.Check(s, pooler.Kill())

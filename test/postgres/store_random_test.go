@@ -41,9 +41,9 @@ type storm struct {
 	workers map[*testbed.Member][]*testbed.Worker
 	servers []*pgserver.Server
 
-	ailing   map[*testbed.Member]func() // with what mends each
-	blind    time.Time                  // until then, a new process would meet the stated exception
-	occurred map[string]int
+	unhealthy map[*testbed.Member]func() // with what mends each
+	blind     time.Time                  // until then, a new process would meet the stated exception
+	occurred  map[string]int
 }
 
 // Goal: terms never overlap, tokens never fall, no put lands after the next master has begun, and every election has
@@ -84,7 +84,7 @@ func (s *storm) play(faults []func()) {
 func newStorm(t *testing.T, r *rand.Rand, ttl time.Duration) *storm {
 	s := &storm{
 		team: newStoreTeam(t), Rand: r, ttl: ttl, links: map[*testbed.Member]*pgserver.Link{}, occurred: map[string]int{},
-		workers: map[*testbed.Member][]*testbed.Worker{}, ailing: map[*testbed.Member]func(){},
+		workers: map[*testbed.Member][]*testbed.Worker{}, unhealthy: map[*testbed.Member]func(){},
 	}
 	s.servers = append(s.servers, s.db)
 	testenv.Check(t, s.db.ShiftDate(0))

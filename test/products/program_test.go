@@ -76,7 +76,7 @@ func TestPackage_GetsATerm(t *testing.T) {
 	steward, err := elect.Start(elect.Config{Program: m.Program, Endpoints: []string{m.ClientAddr()}, TTL: time.Minute, Stderr: io.Discard})
 	testenv.Check(t, err)
 	defer func() { testenv.Check(t, steward.Close(t.Context())) }()
-	ctx, cancel := context.WithTimeout(t.Context(), child.Patience)
+	ctx, cancel := context.WithTimeout(t.Context(), child.Timeout)
 	defer cancel()
 	var valid bool
 	err = steward.Lead(ctx, "job", func(_ context.Context, term elect.Term) error {

@@ -124,13 +124,13 @@ func (f *field) endAll() error {
 }
 
 // end ends the processes of a node, if it runs.
-func (f *field) end(node int, patience time.Duration) error {
+func (f *field) end(node int, timeout time.Duration) error {
 	c := f.candidates[node]
 	if c == nil {
 		return nil
 	}
 	f.candidates[node] = nil
-	return c.End(patience)
+	return c.End(timeout)
 }
 
 // fill starts the nodes that do not run, and returns the master once all are in the queue.

@@ -21,8 +21,8 @@ const (
 	withMaster
 )
 
-// asideMax is how long the voter of a master may take to step aside.
-const asideMax = 10 * time.Second
+// transferMax is how long the voter of a master may take to transfer leadership.
+const transferMax = 10 * time.Second
 
 var errOtherCase = errors.New("the sample is of another case, since Raft's leadership has moved or has failed to")
 
@@ -48,7 +48,7 @@ func (f *field) placeLeader(ctx context.Context, master int) error {
 		return nil
 	}
 	all := make([]raftStatus, f.nodes)
-	for began := time.Now(); time.Since(began) < asideMax; sleep.For(ctx, settle) {
+	for began := time.Now(); time.Since(began) < transferMax; sleep.For(ctx, settle) {
 		for node := range all {
 			var err error
 			if all[node], err = f.status(ctx, node); err != nil {

@@ -38,7 +38,7 @@ type outcome struct {
 	by string
 
 	gaps    []time.Duration
-	endless bool // no master came within patience
+	endless bool // no master came within timeout
 	overlap time.Duration
 	terms   int
 	err     error
@@ -140,7 +140,7 @@ func (o *outcome) cell() string {
 	case o.err != nil:
 		return "**failed**"
 	case o.endless:
-		return fmt.Sprintf("over %.0f s", patience.Seconds())
+		return fmt.Sprintf("over %.0f s", timeout.Seconds())
 	}
 	worst := slices.Max(o.gaps)
 	cell := fmt.Sprintf("%s (%s)", gapText(median(o.gaps)), gapText(worst))

@@ -17,14 +17,14 @@ import (
 )
 
 const (
-	// patience is how long a master is awaited. By default, PostgreSQL keeps a silent client's lock for hours.
-	patience = time.Minute
+	// timeout is how long a master is awaited. By default, PostgreSQL keeps a silent client's lock for hours.
+	timeout = time.Minute
 	// aftermath is longer than any term lasts without the database.
 	aftermath = 15 * time.Second
 )
 
 var (
-	errNoMaster = fmt.Errorf("no master within %v", patience)
+	errNoMaster = fmt.Errorf("no master within %v", timeout)
 	errSpoilt   = errors.New("the event took too long, which means that the machine is too busy")
 )
 
@@ -146,7 +146,7 @@ func (a *trial) begin(ctx context.Context, count int) (time.Time, error) {
 // gap waits for some time and then for a master. It returns the longest time without one since a moment.
 func (a *trial) gap(ctx context.Context, since time.Time, wait time.Duration) (time.Duration, error) {
 	sleep.For(ctx, wait)
-	limited, cancel := context.WithTimeout(ctx, patience)
+	limited, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	master, err := a.Master(limited)
 	if err != nil && ctx.Err() == nil {

@@ -25,8 +25,8 @@ import (
 )
 
 const (
-	// patience is how long anything may take that must happen, on a busy machine.
-	patience = 2 * time.Minute
+	// timeout is how long anything may take that must happen, on a busy machine.
+	timeout = 2 * time.Minute
 	// requestMax is the timeout of one request.
 	requestMax = 10 * time.Second
 )
@@ -94,9 +94,9 @@ func (w *world) check(err error) {
 	testenv.Check(w, err)
 }
 
-// insist repeats a call until it succeeds, ctx ends or the patience is used up.
+// insist repeats a call until it succeeds, ctx ends or the timeout is used up.
 func insist(ctx context.Context, what string, call func(context.Context) error) error {
-	for end := time.Now().Add(patience); ; sleep.For(ctx, 50*time.Millisecond) {
+	for end := time.Now().Add(timeout); ; sleep.For(ctx, 50*time.Millisecond) {
 		once, cancel := context.WithTimeout(ctx, requestMax)
 		err := call(once)
 		cancel()

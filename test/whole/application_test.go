@@ -27,7 +27,7 @@ type application struct {
 	machine string
 	steward *testbed.Application
 
-	rules   election.Holder
+	rules   election.Deadlines
 	held    *election.Held // nil between terms
 	since   time.Duration  // when the last job began
 	token   int64          // of that job

@@ -22,7 +22,7 @@ func TestMaster_OutlastsALossOfPackets(t *testing.T) {
 		w.recovers()
 		return &w.group
 	}
-	further := func(r *run) *group {
+	secondary := func(r *run) *group {
 		a, g := addWorkers(r.Cluster, "a", 2), &group{run: r, masters: r.newMasters("app")}
 		electAll(r.Cluster, withDisks, a[0]) // the only voter, so that no idle connection stands in
 		a[1].MustLog(isClient)
@@ -39,7 +39,7 @@ func TestMaster_OutlastsALossOfPackets(t *testing.T) {
 		"voter":            {testbed.Options{TLS: true}, (*run).startVoters, false},
 		"voter that leads": {testbed.Options{}, (*run).startVoters, true},
 		"witness":          {testbed.Options{Secret: true}, pods, false},
-		"further process":  {testbed.Options{Secret: true}, further, false},
+		"further process":  {testbed.Options{Secret: true}, secondary, false},
 	}) {
 		t.Run(name, func(t *testing.T) {
 			form.keys.Virtual(t, 0, func(c *testbed.Cluster) {

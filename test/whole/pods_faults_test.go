@@ -154,7 +154,7 @@ func (w *workload) tamperBehindTheCluster() {
 	w.k.Cut(w.machines...)
 	w.tamper()
 	lists := w.k.Requests("list pods")
-	if w.addOutsider(4*ttl + w.template.timeout); w.listsPods() && w.k.Requests("list pods") == lists {
+	if w.addForeigner(4*ttl + w.template.timeout); w.listsPods() && w.k.Requests("list pods") == lists {
 		w.violated("the new pod has not considered a founding")
 	}
 	w.scaleTo(w.replicas)

@@ -227,8 +227,8 @@ func (s *storm) spareOne() {
 	if len(s.blind) > 0 {
 		s.k.Cut(s.blind...)
 	}
-	ailing := slices.Collect(maps.Keys(s.ailments))
-	s.Notef("the faults stop changing; %s is healthy, %v ail and %v are blind", m, ailing, s.blind)
+	unhealthy := slices.Collect(maps.Keys(s.ailments))
+	s.Notef("the faults stop changing; %s is healthy, %v ail and %v are blind", m, unhealthy, s.blind)
 }
 
 // end heals all faults, and ends the pods that Kubernetes has deleted.

@@ -31,7 +31,7 @@ type template struct {
 // A pod is what runs at the address of one of the group's machines.
 type pod struct {
 	template
-	processes []*testbed.Member // that machine, and perhaps a further process
+	processes []*testbed.Member // that machine, and perhaps a secondary process
 	deleted   bool              // by force
 }
 
@@ -186,8 +186,8 @@ func (w *workload) changeTimeout() {
 	w.rollTo(w.withTimes(w.template.ttl, pick(w.draws, timeoutMin, 8*time.Second, 20*time.Second)))
 }
 
-// addOutsider adds a pod that reaches no other for some time.
-func (w *workload) addOutsider(d time.Duration) {
+// addForeigner adds a pod that reaches no other for some time.
+func (w *workload) addForeigner(d time.Duration) {
 	m := w.newMachine()
 	m.Cut(w.machines...)
 	w.addPod(m)

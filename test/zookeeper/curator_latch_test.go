@@ -61,7 +61,7 @@ func TestCurator_LeaderLatch(t *testing.T) {
 	for i := range *latchFaults {
 		f := latchFaultKinds[i%len(latchFaultKinds)]
 		outcomes[f.name+": "+l.inflict(f)]++
-		if _, err := judgeReigns(l.reigns()); err != nil || t.Failed() {
+		if _, err := judgeLeaderships(l.leaderships()); err != nil || t.Failed() {
 			t.Fatalf("fault %d, %s: %v", i, f.name, err)
 		}
 	}
@@ -71,7 +71,7 @@ func TestCurator_LeaderLatch(t *testing.T) {
 	}
 	slices.Sort(lines)
 	t.Logf("%d faults and %d reigns; at least %v passed between a master that was cut off and its successor\n%s",
-		*latchFaults, len(l.reigns()), slices.Min(append(l.margins, hang)), strings.Join(lines, "\n"))
+		*latchFaults, len(l.leaderships()), slices.Min(append(l.margins, hang)), strings.Join(lines, "\n"))
 }
 
 // latches is a cluster and testdata/Latches.java.
@@ -88,12 +88,12 @@ type latchCandidate struct {
 	Resignations, Drops int
 }
 
-type latchReign struct {
+type latchLeadership struct {
 	Candidate   int
 	First, Last time.Duration
 }
 
-func (l *latches) reigns() (all []latchReign) {
+func (l *latches) leaderships() (all []latchLeadership) {
 	testenv.Check(l.T, json.Unmarshal([]byte(ask(l.program, "reigns")), &all))
 	return all
 }
@@ -174,21 +174,21 @@ func (l *latches) inflict(f latchFault) string {
 }
 
 func (l *latches) awaitSuccessor(master int, cut bool) {
-	var reigns []latchReign
+	var leaderships []latchLeadership
 	l.Until("there is a successor", func() bool {
 		_, now := l.candidates()
-		reigns = l.reigns()
-		return now >= 0 && now != master && reigns[len(reigns)-1].Candidate == now
+		leaderships = l.leaderships()
+		return now >= 0 && now != master && leaderships[len(leaderships)-1].Candidate == now
 	})
-	if gap, err := judgeReigns(reigns); err == nil && cut {
+	if gap, err := judgeLeaderships(leaderships); err == nil && cut {
 		l.margins = append(l.margins, gap)
 	}
 }
 
-// judgeReigns returns the time between the last two reigns, or an error if any two certainly overlap. They are in the order of their beginnings.
-func judgeReigns(reigns []latchReign) (gap time.Duration, err error) {
-	for i, next := range reigns {
-		for _, old := range reigns[:i] {
+// judgeLeaderships returns the time between the last two leaderships, or an error if any two certainly overlap. They are in the order of their beginnings.
+func judgeLeaderships(leaderships []latchLeadership) (gap time.Duration, err error) {
+	for i, next := range leaderships {
+		for _, old := range leaderships[:i] {
 			if gap = next.First - old.Last; gap < 0 {
 				return 0, fmt.Errorf("the candidates %d and %d were both masters for %v", old.Candidate, next.Candidate, max(min(old.Last, next.Last)-next.First, 0))
 			}
@@ -197,14 +197,14 @@ func judgeReigns(reigns []latchReign) (gap time.Duration, err error) {
 	return gap, nil
 }
 
-// Goal: the judge finds two masters. Method: reigns in turn, overlapping, and within another one.
+// Goal: the judge finds two masters. Method: leaderships in turn, overlapping, and within another one.
 func TestCurator_Judge(t *testing.T) {
-	for want, reigns := range map[string][]latchReign{
+	for want, leaderships := range map[string][]latchLeadership{
 		"7ns <nil>": {{0, 10, 20}, {1, 21, 30}, {0, 37, 40}},
 		"0s the candidates 0 and 1 were both masters for 5ns": {{0, 10, 20}, {1, 15, 30}},
 		"0s the candidates 1 and 2 were both masters for 1ns": {{0, 1, 2}, {1, 10, 20}, {2, 15, 16}, {0, 30, 40}},
 	} {
-		if got := fmt.Sprint(judgeReigns(reigns)); got != want {
+		if got := fmt.Sprint(judgeLeaderships(leaderships)); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}

@@ -63,11 +63,11 @@ func serve(all ...*original) (ports []string) {
 		settled := func() bool {
 			return !z.Process().Runs() || strings.Contains(zktest.Srvr(z.port, time.Second), "Mode: ")
 		}
-		if !testenv.Await(child.Patience, 50*time.Millisecond, settled) || !z.Process().Runs() {
+		if !testenv.Await(child.Timeout, 50*time.Millisecond, settled) || !z.Process().Runs() {
 			z.t.Fatalf("ZooKeeper does not serve at %s: %.600q", z.port, z.Process().Log.String())
 		}
 		if *originalVersion != "" {
-			line, _, _ := strings.Cut(zktest.Srvr(z.port, child.Patience), "\n")
+			line, _, _ := strings.Cut(zktest.Srvr(z.port, child.Timeout), "\n")
 			if z.t.Log(line); !strings.HasPrefix(line, "Zookeeper version: "+*originalVersion+".") {
 				z.t.Fatalf("that is not ZooKeeper %s", *originalVersion)
 			}

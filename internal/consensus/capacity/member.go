@@ -7,11 +7,11 @@ import (
 )
 
 const (
-	// Writes wait roomPatience for a renewal of the quota or for garbage to be freed, and LogPatience for
+	// Writes wait roomTimeout for a renewal of the quota or for garbage to be freed, and LogTimeout for
 	// room in a full log: a slow disk saves a gigabyte in that time. After that they are refused at once,
 	// until one has succeeded.
-	roomPatience = 5 * raft.Second
-	LogPatience  = 10 * raft.Second
+	roomTimeout = 5 * raft.Second
+	LogTimeout  = 10 * raft.Second
 	// fallsAfter is how long the disk must allow less before its lasting limit falls.
 	fallsAfter = 2 * raft.Second
 	// refusalLasts is how long a refused write keeps the alarm on, unless room for it comes earlier.
@@ -139,7 +139,7 @@ func (m *Member) Admit(g Growth, leader raft.NodeID, current bool, now raft.Time
 		return Accept
 	case !current || !known || m.fits(g): // the writes under way may need less than they hold
 		return Wait
-	case m.allows(g) && m.roomComes(g) && m.Waits(roomPatience, now):
+	case m.allows(g) && m.roomComes(g) && m.Waits(roomTimeout, now):
 		return Wait
 	}
 	if bytes := g.Bytes + g.Kept; bytes <= 2*m.RequestMax { // else one small transaction could raise the alarm at will
@@ -155,12 +155,12 @@ func (m *Member) roomComes(g Growth) bool {
 }
 
 // Waits notes that a write has found no room, which is about to come. It reports whether the write may wait.
-func (m *Member) Waits(patience raft.Duration, now raft.Time) bool {
-	if !m.waiting || now-m.waitedAt > raft.Time(patience) {
+func (m *Member) Waits(timeout raft.Duration, now raft.Time) bool {
+	if !m.waiting || now-m.waitedAt > raft.Time(timeout) {
 		m.waiting, m.waitsFrom = true, now
 	}
 	m.waitedAt = now
-	return now-m.waitsFrom < raft.Time(patience)
+	return now-m.waitsFrom < raft.Time(timeout)
 }
 
 // Release ends a write that Admit has accepted. If the store has taken it, applied is true.

@@ -18,7 +18,7 @@ const BlockedText = "writes wait, since no majority of the voters stores them in
 
 // CertainAfter returns the wait after which the verdict has named any cause, given the longest election timeout in force.
 func CertainAfter(electionMax raft.Duration) raft.Duration {
-	return 2*Patience(0, electionMax) + raft.Second
+	return 2*Timeout(0, electionMax) + raft.Second
 }
 
 // Of returns the finding about a member. Its Cause is None if there is none.

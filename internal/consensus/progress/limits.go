@@ -3,12 +3,12 @@ package progress
 import "veche/raft"
 
 const (
-	// patienceMin is above the syncs of a busy disk, and leaves a lease of 10 s the time to be renewed elsewhere.
-	patienceMin = 2 * raft.Second
+	// timeoutMin is above the syncs of a busy disk, and leaves a lease of 10 s the time to be renewed elsewhere.
+	timeoutMin = 2 * raft.Second
 	// faster is how many times shorter the waits of a member must be for it to relieve another.
 	faster = 4
 
-	// A Judge looks at a turn that comes lookEvery after its last look, and asks for one after lookLatest. No more than
+	// A Monitor looks at a turn that comes lookEvery after its last look, and asks for one after lookLatest. No more than
 	// that counts between two looks, so work does not age while the process is suspended.
 	lookEvery  = 90 * raft.Millisecond
 	lookLatest = 300 * raft.Millisecond
@@ -40,11 +40,11 @@ const (
 	reportedMax = 100_000 * raft.Second
 )
 
-// Patience returns how long work may wait, given the longest election timeout as it is configured and as it is in force.
+// Timeout returns how long work may wait, given the longest election timeout as it is configured and as it is in force.
 // A timeout that has grown shows real delays, while a configured one is mostly a margin.
-func Patience(configured, inForce raft.Duration) raft.Duration {
+func Timeout(configured, inForce raft.Duration) raft.Duration {
 	if inForce > configured {
-		return max(patienceMin, inForce)
+		return max(timeoutMin, inForce)
 	}
-	return max(patienceMin, configured/2)
+	return max(timeoutMin, configured/2)
 }

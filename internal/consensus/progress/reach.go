@@ -24,7 +24,7 @@ type trip struct {
 	until   raft.Duration // then all this is too old
 }
 
-// reach is what a Judge has measured of its own member. Its times are those of Judge.now.
+// reach is what a Monitor has measured of its own member. Its times are those of Monitor.now.
 type reach struct {
 	value    raft.Duration // 0 if it is unknown
 	pauses   [2]struct{ length, until raft.Duration }
@@ -35,18 +35,18 @@ type reach struct {
 }
 
 // hearEcho records the head of a probe. The next look tells the time.
-func (j *Judge) hearEcho(p *peer, probe *raft.Value) {
+func (j *Monitor) hearEcho(p *peer, probe *raft.Value) {
 	var e echo
 	if probe == nil {
 		return
 	}
 	if _, err := binary.Decode(probe.Data, binary.BigEndian, &e); err == nil && e.Sent != 0 {
-		p.trip, j.urgent = trip{echo: e, until: j.now + j.patience}, true
+		p.trip, j.urgent = trip{echo: e, until: j.now + j.timeout}, true
 	}
 }
 
 // probeFor returns a probe for another member.
-func (j *Judge) probeFor(p *peer) *raft.Value {
+func (j *Monitor) probeFor(p *peer) *raft.Value {
 	e := echo{Sent: j.lookedAt, Reach: j.reach.value}
 	if j.now < p.trip.until {
 		e.Echo = p.trip.Sent + j.lookedAt - p.trip.arrived
@@ -60,7 +60,7 @@ func (j *Judge) probeFor(p *peer) *raft.Value {
 }
 
 // measureReach is called at each look. paused is how much too late that comes.
-func (j *Judge) measureReach(f *Facts, passed, paused raft.Duration) {
+func (j *Monitor) measureReach(f *Facts, passed, paused raft.Duration) {
 	r := &j.reach
 	if paused >= slowFrom/faster {
 		r.pauses[0], r.pauses[1].length, r.pauses[1].until = r.pauses[1], paused, j.now+pauseMemory
@@ -92,7 +92,7 @@ func (j *Judge) measureReach(f *Facts, passed, paused raft.Duration) {
 }
 
 // tripTo returns the round trip to another member, or 0 if it is unknown.
-func (j *Judge) tripTo(id raft.NodeID) raft.Duration {
+func (j *Monitor) tripTo(id raft.NodeID) raft.Duration {
 	if p := j.peer(id); p != nil && j.now < p.trip.until {
 		return p.trip.took
 	}
@@ -100,7 +100,7 @@ func (j *Judge) tripTo(id raft.NodeID) raft.Duration {
 }
 
 // isQuicker reports whether another member reaches a majority several times as fast as this one.
-func (j *Judge) isQuicker(id raft.NodeID) bool {
+func (j *Monitor) isQuicker(id raft.NodeID) bool {
 	p := j.heard(id)
 	return j.tripTo(id) != 0 && p != nil && p.trip.Reach > 0 && p.trip.Reach <= j.reach.value/faster
 }
@@ -108,7 +108,7 @@ func (j *Judge) isQuicker(id raft.NodeID) bool {
 // successor returns the voter to which a leader that is slow or far behind is to transfer its leadership now, or 0.
 //
 // The load of a leader may be what has made it slow. So it rests afterwards, and does not pass leadership around.
-func (j *Judge) successor(f *Facts) raft.NodeID {
+func (j *Monitor) successor(f *Facts) raft.NodeID {
 	fit := func(id raft.NodeID) bool { return j.isQuicker(id) && j.stores(j.heard(id)) }
 	yields := j.verdict.Own.Cause == Slow && f.Config.Majority(fit)
 	if j.farBehind() { // its own log still counts, so one better voter is enough
@@ -122,7 +122,7 @@ func (j *Judge) successor(f *Facts) raft.NodeID {
 	}
 	for _, id := range f.Config.Voters {
 		if fit(id) && j.heard(id).finding().Cause == None {
-			r.yieldAt, r.restEnds, r.term = j.now+j.patience, j.now+slowRest, f.Term
+			r.yieldAt, r.restEnds, r.term = j.now+j.timeout, j.now+slowRest, f.Term
 			return id
 		}
 	}
@@ -130,7 +130,7 @@ func (j *Judge) successor(f *Facts) raft.NodeID {
 }
 
 // farBehind reports whether the state machine applies entries, but far too late. A single long step does not count.
-func (j *Judge) farBehind() bool {
+func (j *Monitor) farBehind() bool {
 	cause := j.verdict.Own.Cause
-	return (cause == Behind || cause == Machine) && j.behind.waited()-j.machine.waited() >= 3*j.patience
+	return (cause == Behind || cause == Machine) && j.behind.waited()-j.machine.waited() >= 3*j.timeout
 }

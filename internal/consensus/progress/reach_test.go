@@ -70,11 +70,11 @@ func TestReach_SlowLeaderGivesWay(t *testing.T) {
 	}
 }
 
-// Goal: a slow member sends its clients away while it applies entries late, however long its patience has grown.
+// Goal: a slow member sends its clients away while it applies entries late, however long its timeout has grown.
 func TestReach_SlowMemberThatLagsKeepsNoClients(t *testing.T) {
 	p := newPanel(t, 3)
 	m := p.m[1]
-	m.Patience = 10 * raft.Second
+	m.Timeout = 10 * raft.Second
 	p.elect(1)
 	m.slowDown(400)
 	p.pass(7)

@@ -6,7 +6,7 @@ import (
 	"veche/raft"
 )
 
-// exchange is what a Judge has sent to the other members and heard from them. Its times are those of Judge.now.
+// exchange is what a Monitor has sent to the other members and heard from them. Its times are those of Monitor.now.
 type exchange struct {
 	peers []*peer
 	send  []raft.Message // reused
@@ -32,12 +32,12 @@ type peer struct {
 	arrived     uint64        // Facts.Arriving when that last counted as a probe, or when the probes began
 	trip        trip
 
-	trial  Trial  // its ask that is being served, and the test for it
-	passed uint64 // its latest ask that was served
-	sent   raft.Progress
-	sentAt raft.Duration
-	owed   bool // it needs a report at once
-	fed    bool // since its latest report
+	diskTest DiskTest // its ask that is being served, and the test for it
+	passed   uint64   // its latest ask that was served
+	sent     raft.Progress
+	sentAt   raft.Duration
+	owed     bool // it needs a report at once
+	fed      bool // since its latest report
 }
 
 // reports reports whether this member and another can exchange reports.
@@ -47,7 +47,7 @@ func reports(f *Facts, id raft.NodeID) bool {
 }
 
 // follow keeps one peer for each other member.
-func (j *Judge) follow(c *raft.Configuration) {
+func (j *Monitor) follow(c *raft.Configuration) {
 	j.peers = slices.DeleteFunc(j.peers, func(p *peer) bool {
 		_, member := c.Member(p.id)
 		return !member
@@ -59,7 +59,7 @@ func (j *Judge) follow(c *raft.Configuration) {
 	}
 }
 
-func (j *Judge) peer(id raft.NodeID) *peer {
+func (j *Monitor) peer(id raft.NodeID) *peer {
 	if k := slices.IndexFunc(j.peers, func(p *peer) bool { return p.id == id }); k >= 0 {
 		return j.peers[k]
 	}
@@ -67,14 +67,14 @@ func (j *Judge) peer(id raft.NodeID) *peer {
 }
 
 // heard returns another member, or nil if it is silent.
-func (j *Judge) heard(id raft.NodeID) *peer {
+func (j *Monitor) heard(id raft.NodeID) *peer {
 	if p := j.peer(id); p != nil && j.now < p.heardUntil {
 		return p
 	}
 	return nil
 }
 
-func (j *Judge) probed(p *peer) bool { return j.now < p.probedUntil }
+func (j *Monitor) probed(p *peer) bool { return j.now < p.probedUntil }
 
 // probedBy reports whether the probes of a member arrive at p, which may be nil.
 func (p *peer) probedBy(id raft.NodeID) bool { return p != nil && slices.Contains(p.report.Probed, id) }
@@ -92,25 +92,25 @@ func (p *peer) finding() Finding {
 }
 
 // Hear takes a message of raft.KindProgress or raft.KindProbe.
-func (j *Judge) Hear(m *raft.Message) {
+func (j *Monitor) Hear(m *raft.Message) {
 	p := j.peer(m.From)
 	switch {
 	case p == nil:
 	case m.Kind == raft.KindProbe:
-		p.probedUntil = j.now + j.patience*3/4
+		p.probedUntil = j.now + j.timeout*3/4
 		j.hearEcho(p, m.Value)
 	case m.Progress != nil:
 		r := m.Progress
 		p.fed = false
 		p.owed = p.owed || p.boot != m.Boot || j.heard(p.id) == nil
 		j.urgent = j.urgent || p.owed || urgentNews(&p.report, r)
-		p.boot, p.term, p.report, p.heardUntil = m.Boot, m.Term, *r, j.now+repeatEvery+j.patience*3/4
+		p.boot, p.term, p.report, p.heardUntil = m.Boot, m.Term, *r, j.now+repeatEvery+j.timeout*3/4
 	}
 }
 
 // noteArrivals takes a part of any large message for a probe. On a link that is full, the entries crowd the probes out.
 // It does so only while all send probes, since the leader would otherwise seem to be the only one that reaches a majority.
-func (j *Judge) noteArrivals(f *Facts) {
+func (j *Monitor) noteArrivals(f *Facts) {
 	began := !j.probing
 	if j.probing = f.Arriving != nil && (j.wantsProbes(f) || j.othersWantProbes()); !j.probing {
 		return
@@ -120,13 +120,13 @@ func (j *Judge) noteArrivals(f *Facts) {
 		case began || arrived < p.arrived:
 			p.arrived = arrived
 		case arrived >= p.arrived+probeBytes:
-			p.arrived, p.probedUntil = arrived, j.now+j.patience*3/4
+			p.arrived, p.probedUntil = arrived, j.now+j.timeout*3/4
 		}
 	}
 }
 
 // Gone notes that a process of a member has closed its connections.
-func (j *Judge) Gone(id raft.NodeID, boot raft.Boot) {
+func (j *Monitor) Gone(id raft.NodeID, boot raft.Boot) {
 	if p := j.peer(id); p != nil && p.boot == boot {
 		p.heardUntil, j.urgent = 0, true
 	}
@@ -139,7 +139,7 @@ func urgentNews(a, b *raft.Progress) bool {
 }
 
 // messages returns the reports and probes that are due.
-func (j *Judge) messages(f *Facts) []raft.Message {
+func (j *Monitor) messages(f *Facts) []raft.Message {
 	own := j.report(f)
 	probes := j.now >= j.probeAt && (own.WantsProbes || j.othersWantProbes())
 	if probes {
@@ -162,11 +162,11 @@ func (j *Judge) messages(f *Facts) []raft.Message {
 	return j.send
 }
 
-func (j *Judge) report(f *Facts) raft.Progress {
+func (j *Monitor) report(f *Facts) raft.Progress {
 	r := raft.Progress{
 		Cause: uint8(j.verdict.Own.Cause), Waited: min(j.verdict.Own.Waited, reportedMax), Paused: f.Paused,
 		Longest: min(max(j.longest.value, j.messageWait()), reportedMax), Ask: j.ask,
-		WantsProbes: j.wantsProbes(f), Calm: j.reigns.calm,
+		WantsProbes: j.wantsProbes(f), Calm: j.leaderships.calm,
 	}
 	if f.Role == raft.Leader {
 		r.Last, r.Commit, r.Blocked = f.LastIndex, f.Commit, j.commitsLate()
@@ -182,18 +182,18 @@ func (j *Judge) report(f *Facts) raft.Progress {
 }
 
 // serve tests the disk for the latest ask of p, one at a time, and returns the latest that it has passed.
-func (j *Judge) serve(p *peer) uint64 {
-	if j.tested >= p.trial.test {
-		if p.passed = p.trial.ask; p.report.Ask != p.passed && p.report.Ask != 0 {
+func (j *Monitor) serve(p *peer) uint64 {
+	if j.tested >= p.diskTest.test {
+		if p.passed = p.diskTest.ask; p.report.Ask != p.passed && p.report.Ask != 0 {
 			j.test++
-			p.trial = Trial{ask: p.report.Ask, test: j.test}
+			p.diskTest = DiskTest{ask: p.report.Ask, test: j.test}
 		}
 	}
 	return p.passed
 }
 
 // owes reports whether p is to get a report now.
-func (j *Judge) owes(p *peer, r *raft.Progress) bool {
+func (j *Monitor) owes(p *peer, r *raft.Progress) bool {
 	every := repeatEvery
 	switch was := &p.sent; {
 	case j.heard(p.id) == nil:

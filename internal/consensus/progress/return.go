@@ -7,19 +7,19 @@ import (
 )
 
 // A member that restarts may lack any number of entries. It would forward writes that it cannot answer in time, and
-// read from before its stop. So it does not wait for the patience before it sends its clients away.
+// read from before its stop. So it does not wait for the timeout before it sends its clients away.
 
-// comeback is the state of a voter that has restarted.
-type comeback struct {
+// rejoin is the state of a voter that has restarted.
+type rejoin struct {
 	pending bool          // it has not been level with a leader yet
 	goal    raft.Index    // the first commit index that a leader has reported, or 0
 	led     bool          // it knew a leader at the latest look
 	ledFor  raft.Duration // for how long it has known a leader meanwhile
 }
 
-// noteLevel ends the comeback once the member has applied what was committed, and keeps pace.
-func (j *Judge) noteLevel(f *Facts, passed raft.Duration, first bool) {
-	c := &j.comeback
+// noteLevel ends the rejoin once the member has applied what was committed, and keeps pace.
+func (j *Monitor) noteLevel(f *Facts, passed raft.Duration, first bool) {
+	c := &j.rejoin
 	if first {
 		c.pending = f.LastIndex > 0 && len(f.Config.Voters) > 1 && slices.Contains(f.Config.Voters, j.self)
 	}
@@ -34,7 +34,7 @@ func (j *Judge) noteLevel(f *Facts, passed raft.Duration, first bool) {
 	if c.goal == 0 && l != nil && l.term == f.Term && l.report.Last != 0 {
 		c.goal = max(l.report.Commit, 1)
 	}
-	keepsPace := j.behind.waited() < j.patience/4 || l != nil && j.behind.waited() < faster*l.report.Longest
+	keepsPace := j.behind.waited() < j.timeout/4 || l != nil && j.behind.waited() < faster*l.report.Longest
 	level := c.goal != 0 && f.Applied >= c.goal && keepsPace
 	if level {
 		j.behind.took = 0 // or the next entry would seem to wait as long as the catch-up has taken
@@ -44,6 +44,6 @@ func (j *Judge) noteLevel(f *Facts, passed raft.Duration, first bool) {
 }
 
 // lags reports whether the member has restarted, and is still behind a leader that it has known for a while.
-func (j *Judge) lags(f *Facts) bool {
-	return j.comeback.pending && f.Leader != 0 && j.comeback.ledFor >= j.patience/4
+func (j *Monitor) lags(f *Facts) bool {
+	return j.rejoin.pending && f.Leader != 0 && j.rejoin.ledFor >= j.timeout/4
 }

@@ -10,7 +10,7 @@ import (
 func (p *panel) restart(k int, entries raft.Index) *member {
 	m := p.m[k]
 	m.boot++
-	m.Judge, m.orders, m.Tested = NewJudge(m.self, 4000*uint64(m.boot)), Orders{}, 0
+	m.Monitor, m.orders, m.Tested = NewMonitor(m.self, 4000*uint64(m.boot)), Orders{}, 0
 	m.LastIndex, m.Received, m.Applied = entries, entries, 0
 	return m
 }
@@ -32,7 +32,7 @@ func (p *panel) returning(m *member, want bool) {
 	}
 }
 
-// Goal: a member that restarts is away long before the patience ends, and is judged like any other once it was level.
+// Goal: a member that restarts is away long before the timeout ends, and is judged like any other once it was level.
 func TestReturn_AwayUntilLevel(t *testing.T) {
 	p := withLog(t)
 	m := p.restart(1, 50)
@@ -80,7 +80,7 @@ func TestReturn_LevelWithALoadedLeader(t *testing.T) {
 		}
 		p.pass(0.1)
 	}
-	if p.after(0, "", "", ""); m.behind.waited() < patienceMin/4 {
+	if p.after(0, "", "", ""); m.behind.waited() < timeoutMin/4 {
 		t.Errorf("entries wait only %d ns", m.behind.waited())
 	}
 	p.returning(m, false)

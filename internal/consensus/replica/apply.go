@@ -15,22 +15,22 @@ type Applier struct {
 	// Before, if not nil, is called before a command is applied. Set it before the first batch.
 	Before func(raft.Index)
 
-	group    raft.GroupID
-	machine  StateMachine
-	halted   func() error // may be nil
-	annex    Annex        // may be nil
-	quarters Quarters     // may be nil
-	deferred []raft.Entry // handed over, but not applied for lack of room
-	damaged  bool         // or because the first of them needs a damaged value
-	floor    raft.Level   // of the last applied configuration
-	sessions sessions
-	index    raft.Index // of the last applied entry
-	term     raft.Term  // of that entry
-	log      uint64     // the digest of all entries up to that one; see chain
-	past     past
-	captured raft.Index // of the latest snapshot
-	repeats  uint64
-	restored bool // whether a snapshot was restored after the start
+	group     raft.GroupID
+	machine   StateMachine
+	halted    func() error // may be nil
+	annex     Annex        // may be nil
+	footprint Footprint    // may be nil
+	deferred  []raft.Entry // handed over, but not applied for lack of room
+	damaged   bool         // or because the first of them needs a damaged value
+	floor     raft.Level   // of the last applied configuration
+	sessions  sessions
+	index     raft.Index // of the last applied entry
+	term      raft.Term  // of that entry
+	log       uint64     // the digest of all entries up to that one; see chain
+	past      past
+	captured  raft.Index // of the latest snapshot
+	repeats   uint64
+	restored  bool // whether a snapshot was restored after the start
 
 	reached func(index raft.Index, term raft.Term, skipped bool) // may be nil
 }
@@ -73,7 +73,7 @@ type ApplyBatch struct {
 	pastConverted bool // the batch has the first entry after those of format 2
 	snapshotDue   bool // the Annex asks for a snapshot
 
-	limits  *capacity.Limits // of the cluster, if the group has Quarters
+	limits  *capacity.Limits // of the cluster, if the group has Footprint
 	paused  raft.Index       // the entry that waits for room: as the Loop knows it, and then after the batch
 	damaged bool             // that entry waits for a damaged value instead
 	toggled bool             // the batch has changed paused

@@ -33,8 +33,8 @@ type GroupConfig struct {
 	Reached func(index raft.Index, term raft.Term, skipped bool)
 	// Annex, if not nil, is that of the state machine. The Keeper needs it too.
 	Annex Annex
-	// Quarters, if not nil, limits the size of the state machine.
-	Quarters Quarters
+	// Footprint, if not nil, limits the size of the state machine.
+	Footprint Footprint
 	// Listener may be nil.
 	Listener Listener
 }
@@ -138,7 +138,7 @@ func newGroup(cfg GroupConfig, disk raft.Restored, snapshot io.Reader, sm StateM
 	}
 	g := &Group{
 		id: cfg.Raft.Group, self: cfg.Raft.Self, boot: cfg.Raft.Boot, stamped: cfg.Raft.Boot, core: core, cfg: cfg, wake: now,
-		applier: &Applier{group: cfg.Raft.Group, machine: sm, halted: cfg.Halted, reached: cfg.Reached, annex: cfg.Annex, quarters: cfg.Quarters},
+		applier: &Applier{group: cfg.Raft.Group, machine: sm, halted: cfg.Halted, reached: cfg.Reached, annex: cfg.Annex, footprint: cfg.Footprint},
 		window:  newWindow(), sentNext: 1, retry: cfg.Raft.ElectionMax, retryAt: raft.Never,
 		batchBytesMax: forwardBytesMax,
 		reads:         reads{lease: cfg.Raft.LeaseReads, pause: readPause},

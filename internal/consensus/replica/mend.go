@@ -26,12 +26,12 @@ func (*Blockage) Error() string { return "the entry needs a value that is damage
 // applied again, after a Mending has asked for that.
 var ErrBlocked = errors.New("the batch waits for a damaged value")
 
-// A Mender repairs an Annex. It belongs to one goroutine, which need not be the Loop's or the Applier's.
-type Mender interface {
+// A Repairer repairs an Annex. It belongs to one goroutine, which need not be the Loop's or the Applier's.
+type Repairer interface {
 	Mend(MendInput) Mending
 }
 
-// MendInput is what a Mender acts on.
+// MendInput is what a Repairer acts on.
 type MendInput struct {
 	Now      raft.Time
 	Status   *raft.Status
@@ -40,10 +40,10 @@ type MendInput struct {
 	View func(func())
 }
 
-// A Mending is what is to be done for a Mender.
+// A Mending is what is to be done for a Repairer.
 type Mending struct {
 	Send     []raft.Message // for Inbox.Mended; they have only To and Value
-	Commands [][]byte       // to be proposed; the Mender repeats them if they have no effect
+	Commands [][]byte       // to be proposed; the Repairer repeats them if they have no effect
 	Skip     raft.Index     // if not 0, an entry that no member can apply; see SkipBlocked
 	Retry    bool           // a blocked batch is to be applied again
 	Snapshot bool           // the log and the latest snapshot are to be scrubbed
@@ -102,7 +102,7 @@ func commandsIn(entries []raft.Entry) (commands []raft.Entry) {
 	return commands
 }
 
-// receiveValue passes on a message for the Mender, if a member has sent it.
+// receiveValue passes on a message for the Repairer, if a member has sent it.
 func (g *Group) receiveValue(m *raft.Message, out *Effects) {
 	if g.cfg.Annex == nil || m.From == g.self || !g.member(m.From) {
 		g.ignored++

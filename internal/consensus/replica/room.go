@@ -10,9 +10,9 @@ import (
 	"veche/raft"
 )
 
-// Quarters are the memory and the disk of a state machine whose size package capacity limits. The methods
+// Footprint are the memory and the disk of a state machine whose size package capacity limits. The methods
 // must be quick. Takes is called by the Applier, and the others by the Loop or the Applier.
-type Quarters interface {
+type Footprint interface {
 	// Room returns the member's report.
 	Room() raft.Room
 	// Takes is capacity.Member.Takes.
@@ -82,7 +82,7 @@ func (r *room) set(id raft.NodeID, report raft.Room) {
 }
 
 func (g *Group) beginRoom(now raft.Time) {
-	if q := g.cfg.Quarters; q != nil {
+	if q := g.cfg.Footprint; q != nil {
 		g.room = room{rooms: map[raft.NodeID]raft.Room{}, heard: map[raft.NodeID]reporter{}, began: now, saved: q.Room()}
 	}
 }
@@ -107,7 +107,7 @@ func (r *room) noteWritten(entries []raft.Entry, now raft.Time) {
 
 func (g *Group) receiveRoom(m *raft.Message, now raft.Time) {
 	r := &g.room
-	if g.cfg.Quarters == nil || m.From != g.leader && !g.member(m.From) {
+	if g.cfg.Footprint == nil || m.From != g.leader && !g.member(m.From) {
 		return
 	}
 	h, old := r.heard[m.From], r.rooms[m.From]
@@ -123,7 +123,7 @@ func (g *Group) receiveRoom(m *raft.Message, now raft.Time) {
 
 // lookAtRoom updates the limits, sends this member's report, and acts on both.
 func (l *Loop) lookAtRoom(g *Group, now raft.Time, out *Effects) {
-	r, q := &g.room, g.cfg.Quarters
+	r, q := &g.room, g.cfg.Footprint
 	if q == nil || now < r.lookAt && r.limits != nil && r.limits.Leader == g.leader {
 		return
 	}

@@ -5,17 +5,17 @@ import (
 	"veche/raft"
 )
 
-// The Applier asks the Quarters before each command. If there is no room, it keeps that entry and all that
+// The Applier asks the Footprint before each command. If there is no room, it keeps that entry and all that
 // it was handed after it. The group then hands over no more, the core takes no entries, and requests fail.
 // The pause ends when the entry fits after all, or when a snapshot replaces the state.
 
 // takes reports whether there is room to apply an entry.
 func (a *Applier) takes(b *ApplyBatch, e *raft.Entry) bool {
-	if a.quarters == nil || e.Kind != raft.EntryCommand {
+	if a.footprint == nil || e.Kind != raft.EntryCommand {
 		return true
 	}
 	_, command, err := splitStamp(e.Data)
-	return err != nil || a.quarters.Takes(b.limits, command)
+	return err != nil || a.footprint.Takes(b.limits, command)
 }
 
 // Paused returns the entry that waits for room, or 0.
@@ -32,8 +32,8 @@ func (a *Applier) reportPause(b *ApplyBatch) {
 		a.deferred = nil
 	}
 	b.toggled, b.paused, b.damaged = b.paused != a.Paused(), a.Paused(), a.damaged && a.deferred != nil
-	if a.quarters != nil && (b.capture != nil || b.Restore != nil) {
-		b.state = a.quarters.Room()
+	if a.footprint != nil && (b.capture != nil || b.Restore != nil) {
+		b.state = a.footprint.Room()
 	}
 }
 
@@ -82,7 +82,7 @@ func (l *Loop) refuseUnfitting(g *Group, now raft.Time, out *Effects) {
 	}
 	f.spare = max(f.spare, spare)
 	switch {
-	case g.cfg.Quarters == nil:
+	case g.cfg.Footprint == nil:
 	case overflows, f.state == fetchAsking && f.exceeds(spare):
 		g.pauseFetch(errUnfitting, now)
 		f.due, g.room.unfitAt = now+raft.Time(refeedAfter), now

@@ -8,30 +8,32 @@ import (
 	"veche/raft"
 )
 
-// quarters have room for all commands but one.
-type quarters struct {
+// footprint have room for all commands but one.
+type footprint struct {
 	refused  string
 	logLimit int64
 }
 
-func (*quarters) Room() raft.Room { return raft.Room{} }
+func (*footprint) Room() raft.Room { return raft.Room{} }
 
-func (q *quarters) Takes(_ *capacity.Limits, command []byte) bool {
+func (q *footprint) Takes(_ *capacity.Limits, command []byte) bool {
 	return string(command) != q.refused
 }
 
-func (q *quarters) Disk(bool) (logLimit, spare int64, tidies bool) { return q.logLimit, 1 << 30, false }
+func (q *footprint) Disk(bool) (logLimit, spare int64, tidies bool) {
+	return q.logLimit, 1 << 30, false
+}
 
 // quartered returns a cluster of three whose members report their room, and a follower of it.
 func quartered(t *testing.T) (*world, *node) {
-	w := newWorld(t, 3, func(c *GroupConfig) { c.Quarters, c.Raft.Level = new(quarters), raft.LevelNow })
+	w := newWorld(t, 3, func(c *GroupConfig) { c.Footprint, c.Raft.Level = new(footprint), raft.LevelNow })
 	f := w.follower()
 	w.run(raft.Second, nil)
 	return w, f
 }
 
 // refuse has a member lack room for a command, or for none if that is empty.
-func (n *node) refuse(command string) { n.group.cfg.Quarters.(*quarters).refused = command }
+func (n *node) refuse(command string) { n.group.cfg.Footprint.(*footprint).refused = command }
 
 // pauseAt commits a command, and waits until a member has paused before it.
 func (w *world) pauseAt(n *node, command string) {
@@ -96,7 +98,7 @@ func TestPause_SnapshotFollowsForTheEntriesThatWaited(t *testing.T) {
 	if !w.run(raft.Second, func() bool { return f.group.Core().Status().Snapshot == f.group.room.paused-1 }) {
 		t.Fatal("the member has saved no snapshot during its pause")
 	}
-	f.group.cfg.Quarters.(*quarters).logLimit = 1000
+	f.group.cfg.Footprint.(*footprint).logLimit = 1000
 	f.refuse("")
 	w.once(large)
 	w.run(raft.Second, nil)

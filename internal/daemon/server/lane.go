@@ -7,7 +7,7 @@ import (
 	"net/http"
 	"time"
 
-	"veche/internal/rules/chronicle"
+	"veche/internal/rules/termhistory"
 	"veche/internal/service"
 	"veche/internal/service/api"
 	"veche/internal/service/auth"
@@ -37,8 +37,8 @@ func (s *Server) serveLane(w http.ResponseWriter, r *http.Request) {
 		log.Debug("a steward's life lane has ended, and proves nothing")
 		return
 	}
-	why := chronicle.Note{
-		Reason: chronicle.Died, Detail: "the application died together with its steward, as in a killed container",
+	why := termhistory.Note{
+		Reason: termhistory.Died, Detail: "the application died together with its steward, as in a killed container",
 		Ended: time.Now().UnixMilli(),
 	}
 	switch _, err := s.service.RevokeFor(service.WithActor(s.running, who), store.Lease(lease), why); {

@@ -118,14 +118,14 @@ func (f *Family) Freeze() error {
 }
 
 // End kills the first process, waits for the others to exit, and kills those that remain.
-func (f *Family) End(patience time.Duration) error {
+func (f *Family) End(timeout time.Duration) error {
 	err := f.Survey()
 	_ = f.First.Kill()
-	if patience > 0 {
+	if timeout > 0 {
 		f.SignalAll(syscall.SIGCONT)
 		select {
 		case <-f.Gone:
-		case <-time.After(patience):
+		case <-time.After(timeout):
 		}
 	}
 	f.SignalAll(syscall.SIGKILL)

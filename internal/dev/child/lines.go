@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// Patience is how long a test waits for a line or an exit. It only ends a hang.
-const Patience = 2 * time.Minute
+// Timeout is how long a test waits for a line or an exit. It only ends a hang.
+const Timeout = 2 * time.Minute
 
 // Lines collects what a process writes. It also works in virtual time.
 type Lines struct {
@@ -77,7 +77,7 @@ func (l *Lines) Next(late <-chan time.Time) (line string, ok bool) {
 // Await reads up to the next line that has all parts, and returns that line. Without one it ends the test.
 func (l *Lines) Await(parts ...string) string {
 	l.t.Helper()
-	for late := time.After(Patience); ; {
+	for late := time.After(Timeout); ; {
 		if line, ok := l.Next(late); !ok {
 			l.t.Fatalf("%s has written no further line with %q", l.name, parts)
 		} else if HasAll(line, parts...) {
@@ -97,7 +97,7 @@ func (l *Lines) Expect(want string) {
 // AwaitEnd reads to the end of the output, which comes when the descendants of a process have closed it too.
 func (l *Lines) AwaitEnd() {
 	l.t.Helper()
-	for late, more := time.After(Patience), true; more; {
+	for late, more := time.After(Timeout), true; more; {
 		_, more = l.Next(late)
 	}
 	l.mu.Lock()

@@ -98,7 +98,7 @@ func (p *Process) Exit() int {
 	p.t.Helper()
 	select {
 	case <-p.Ended:
-	case <-time.After(Patience):
+	case <-time.After(Timeout):
 		p.t.Fatalf("%s does not exit", p.name)
 	}
 	return p.ProcessState.ExitCode()

@@ -144,12 +144,12 @@ func (p *process) end(signal syscall.Signal) error {
 	select {
 	case <-p.ended:
 		return nil
-	case <-time.After(child.Patience):
+	case <-time.After(child.Timeout):
 		return fmt.Errorf("%s does not end at the signal %q", p.cmd.Path, signal)
 	}
 }
 
-func await(done func() bool) bool { return testenv.Await(child.Patience, 10*time.Millisecond, done) }
+func await(done func() bool) bool { return testenv.Await(child.Timeout, 10*time.Millisecond, done) }
 
 // enter moves this thread into the network namespace at a path, unless that is empty.
 func enter(netns string) error {

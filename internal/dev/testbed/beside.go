@@ -8,7 +8,7 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// Beside adds a member for a further steward on the same machine. It has the same address, ports, keys and files, and
+// Beside adds a member for a secondary process on the same machine. It has the same address, ports, keys and files, and
 // its candidate has the same name. The first call must come before the machine has started a process.
 func (m *Member) Beside(name string) *Member {
 	m.c.Helper()

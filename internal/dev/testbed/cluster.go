@@ -48,7 +48,7 @@ type Cluster struct {
 	Keys *secure.Keys
 
 	options   Options
-	patience  time.Duration // how long the bed waits for anything
+	timeout   time.Duration // how long the bed waits for anything
 	authority *securetest.Cluster
 	secret    string // its file
 	history   *child.Timeline
@@ -160,7 +160,7 @@ func (c *Cluster) Until(what string, done func() bool) {
 // Await calls try until it succeeds. After a virtual minute, or two real ones, it ends the test with the error.
 func (c *Cluster) Await(try func(context.Context) error) {
 	c.Helper()
-	ctx, cancel := context.WithTimeout(c.Context(), c.patience)
+	ctx, cancel := context.WithTimeout(c.Context(), c.timeout)
 	defer cancel()
 	for pause := pollMin; ; pause = min(2*pause, pollMax) {
 		err := try(ctx)
@@ -168,7 +168,7 @@ func (c *Cluster) Await(try func(context.Context) error) {
 			return
 		}
 		if time.Sleep(pause); ctx.Err() != nil {
-			c.Fatalf("after %v: %v%s", c.patience, err, c.ailments())
+			c.Fatalf("after %v: %v%s", c.timeout, err, c.ailments())
 		}
 	}
 }

@@ -10,7 +10,7 @@
 //
 // A Member is a machine with an address and a disk. Its process reads real flags, and has real files, Pebble, gRPC
 // and TLS. In virtual time, its platform.Platform is the bed's.
-// Member.Beside adds a further steward to a machine.
+// Member.Beside adds a secondary process to a machine.
 // The test plays a steward's Application, or leaves that to a Worker.
 // A test sees what an operator would: ports, logs, files and exits.
 //

@@ -3,8 +3,8 @@ package testbed
 import "time"
 
 const (
-	// patience is how long the bed waits for anything, in virtual time.
-	patience = time.Minute
+	// timeout is how long the bed waits for anything, in virtual time.
+	timeout = time.Minute
 	// Await looks again after pollMin at first, and after pollMax at most. Each look may cost a handshake of TLS.
 	pollMin, pollMax = 10 * time.Millisecond, 250 * time.Millisecond
 	// statusMax is how long a member may take to report its status.

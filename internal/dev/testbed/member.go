@@ -184,7 +184,7 @@ func (m *Member) Exit() error {
 	m.mustHaveStarted()
 	select {
 	case <-m.process.ended():
-	case <-time.After(m.c.patience):
+	case <-time.After(m.c.timeout):
 		m.c.Fatalf("%s does not exit; it %s", m, m.state())
 	}
 	return m.process.result()

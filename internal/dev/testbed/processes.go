@@ -43,7 +43,7 @@ func (o Options) Processes(t testing.TB, servers int) *Cluster {
 	if o.Program == "" {
 		o.Program = testenv.Veche(t)
 	}
-	c := &Cluster{TB: t, options: o, patience: child.Patience, history: child.NewTimeline(t), host: &host{}}
+	c := &Cluster{TB: t, options: o, timeout: child.Timeout, history: child.NewTimeline(t), host: &host{}}
 	c.T, _ = t.(*testing.T)
 	c.host.proxy = loopback.NewProxy(c.host.identify)
 	t.TempDir() // the first call arranges the removal of all, which must follow the end

@@ -106,7 +106,7 @@ func (a *Application) Say(format string, args ...any) {
 // MustHear returns the next of Lines that has all parts.
 func (a *Application) MustHear(parts ...string) string {
 	a.m.c.Helper()
-	for limit := time.After(a.m.c.patience); ; {
+	for limit := time.After(a.m.c.timeout); ; {
 		select {
 		case line, more := <-a.Lines:
 			if strings.HasPrefix(line, "hello ") {

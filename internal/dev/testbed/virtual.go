@@ -40,7 +40,7 @@ func (o Options) Virtual(t *testing.T, servers int, test func(*Cluster)) {
 		t.Helper()
 		// A bubble begins in 2000, but terms and revisions are derived from dates since the first release.
 		time.Sleep(time.Until(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)))
-		c := &Cluster{TB: t, T: t, options: o, patience: patience, history: child.NewTimeline(t)}
+		c := &Cluster{TB: t, T: t, options: o, timeout: timeout, history: child.NewTimeline(t)}
 		c.net, c.accounts = memnet.New(), map[netip.Addr]platform.Account{}
 		c.client = c.net.Start(c.newIP())
 		t.TempDir() // the first call arranges the removal of all, which must follow the end
@@ -81,5 +81,5 @@ func (c *Cluster) endGuests() {
 	}
 	c.client.End()
 	c.tasks.Wait()
-	time.Sleep(patience) // for goroutines that only wait for a timer
+	time.Sleep(timeout) // for goroutines that only wait for a timer
 }

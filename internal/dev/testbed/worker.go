@@ -20,7 +20,7 @@ type Worker struct {
 	taken int           // how many tokens NextToken has returned
 
 	// Only the goroutine of run uses these.
-	rules election.Holder
+	rules election.Deadlines
 	held  []*election.Held
 	asks  <-chan time.Time // nil before the steward's hello
 

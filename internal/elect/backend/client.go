@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
-	"veche/internal/rules/chronicle"
 	"veche/internal/rules/election"
+	"veche/internal/rules/termhistory"
 )
 
 // Subject is what is watched: one key, or the queue of an election.
@@ -86,9 +86,9 @@ const ErrNoHistory = Refusal("this service keeps no history of terms, since it i
 // History is the part of a Client that reads the history of terms.
 type History interface {
 	// Terms answers a query, or returns ErrNoHistory.
-	Terms(ctx context.Context, q chronicle.Query) ([]chronicle.Term, error)
+	Terms(ctx context.Context, q termhistory.Query) ([]termhistory.Term, error)
 	// TermsAndTTL is Terms and LeaseTTL in one request. With ErrNoHistory, it still returns the TTL.
-	TermsAndTTL(ctx context.Context, q chronicle.Query, lease int64) ([]chronicle.Term, time.Duration, error)
+	TermsAndTTL(ctx context.Context, q termhistory.Query, lease int64) ([]termhistory.Term, time.Duration, error)
 }
 
 // An Observer watches subjects for an application.

@@ -18,7 +18,7 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/config"
-	"veche/internal/elect/further"
+	"veche/internal/elect/secondary"
 	"veche/internal/elect/steward"
 	"veche/internal/elect/voter"
 	"veche/internal/rules/election"
@@ -251,7 +251,7 @@ func (e *electCall) prepare(ctx context.Context, user *api.User) (context.Contex
 	e.prepareMetrics()
 	e.prepareDeploy()
 	if !e.local && (e.Voter != nil || e.Ephemeral != nil) {
-		e.Process = further.New(&e.voter, e.Deploy, e.Log)
+		e.Process = secondary.New(&e.voter, e.Deploy, e.Log)
 	}
 	ctx = api.WithUser(ctx, user)
 	if e.Voter == nil && e.Store == nil {

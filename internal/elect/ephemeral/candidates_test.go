@@ -142,7 +142,7 @@ func TestCandidates_Crowd(t *testing.T) {
 }
 
 // Goal: in a rolling deploy from --peers, a new candidate waits until the old cluster has ended, and names its member.
-func TestCandidates_OutwaitListedVoters(t *testing.T) {
+func TestCandidates_WaitOutListedVoters(t *testing.T) {
 	withWitness(t, 0, func(w *workload, _ []*testbed.Member) {
 		pods := []*testbed.Member{w.Add("a"), w.Add("b"), w.Add("c")}
 		for _, m := range pods {
@@ -175,7 +175,7 @@ func TestCandidates_KeepToTheirToken(t *testing.T) {
 
 // Goal: a candidate founds no cluster while one of the last release's ephemeral lists serves and asks it.
 // Method: the test sends what a member of such a list does.
-func TestCandidates_OutwaitAnEphemeralList(t *testing.T) {
+func TestCandidates_WaitOutAnEphemeralList(t *testing.T) {
 	withWitness(t, 0, func(w *workload, _ []*testbed.Member) {
 		m := w.start(w.create(testbed.Pod{Unlabelled: true}))
 		client := &http.Client{Transport: &http.Transport{DialContext: ephemeral.Dialer(w.Keys), DisableKeepAlives: true}}

@@ -71,12 +71,12 @@ func TestDeploy_GoesOnInDoubt(t *testing.T) {
 	})
 }
 
-// Goal: an application is told, and what has passed stays so in a further process, in one that takes the port, and
+// Goal: an application is told, and what has passed stays so in a secondary process, in one that takes the port, and
 // in a later steward. Method: the pod is cut off, so that none of those could pass by itself.
 func TestDeploy_OutlastsASteward(t *testing.T) {
 	withWitness(t, 1, func(w *workload, _ []*testbed.Member) {
 		a := w.create(testbed.Pod{})
-		further := a.Beside("further")
+		secondary := a.Beside("further")
 		start := func(m *testbed.Member, word string) *testbed.Application {
 			m.Env = []string{"VECHE_DEPLOY=" + word}
 			return m.Elect(w.flags...)
@@ -84,12 +84,12 @@ func TestDeploy_OutlastsASteward(t *testing.T) {
 		start(a, "waiting").MustHear("deploy 3")
 		a.App().MustHear("deploy 0")
 		w.lose(a)
-		start(further, "waiting").Expect("deploy 0")
+		start(secondary, "waiting").Expect("deploy 0")
 		a.Stop()
-		if further.MustLog("listening for the other candidates"); !w.deployed(a) {
+		if secondary.MustLog("listening for the other candidates"); !w.deployed(a) {
 			w.Error("it has gone back when the port changed hands")
 		}
-		further.Stop()
+		secondary.Stop()
 		if start(a, "passed").Expect("deploy 0"); !w.deployed(a) {
 			w.Error("it has gone back at a restart")
 		}
@@ -100,7 +100,7 @@ func TestDeploy_OutlastsASteward(t *testing.T) {
 func TestDeploy_WithoutAWitness(t *testing.T) {
 	withSecret.Virtual(t, 0, func(bed *testbed.Cluster) {
 		a, b := bed.Add("a"), bed.Add("b")
-		further := a.Beside("further")
+		secondary := a.Beside("further")
 		start := func(m *testbed.Member, flags ...string) *testbed.Application {
 			m.Env = []string{"VECHE_DEPLOY=waiting"}
 			return m.Elect(flags...)
@@ -117,6 +117,6 @@ func TestDeploy_WithoutAWitness(t *testing.T) {
 		}
 		b.Kill()
 		bed.Pass(3 * time.Second)
-		start(further, peers, "--name=a").Expect("deploy 0")
+		start(secondary, peers, "--name=a").Expect("deploy 0")
 	})
 }

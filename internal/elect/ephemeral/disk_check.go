@@ -12,7 +12,7 @@ import (
 
 // testDisk syncs a file in the candidate's directory, unless it is still doing so.
 // The channel is closed when that has ended.
-func (c *clerk) testDisk() <-chan struct{} {
+func (c *witnessWorker) testDisk() <-chan struct{} {
 	h := &c.hold
 	if h.testing != nil {
 		select {

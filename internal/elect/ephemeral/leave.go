@@ -36,7 +36,7 @@ func (n *Node) Leave(told time.Time, hasty func() bool) {
 	})
 	n.ports.close()
 	n.tasks.Wait()
-	n.clerk.close(sole, server)
+	n.worker.close(sole, server)
 	n.client.CloseIdleConnections()
 	n.seat.home.remove()
 }

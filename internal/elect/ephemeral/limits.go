@@ -10,7 +10,7 @@ const (
 	// farewellMax is how long a candidate that ends tries to tell the members.
 	farewellMax = 200 * time.Millisecond
 	// predecessorMax is how long a port may remain with an earlier process, which a restart has overtaken.
-	// Package further waits for the peer port before that, and so outlasts a last voter.
+	// Package secondary waits for the peer port before that, and so outlasts a last voter.
 	predecessorMax = 8 * time.Second
 
 	// roomMin is the free disk space below which a candidate takes no seat. A voter that has ended on a full
@@ -52,7 +52,7 @@ const (
 // stopMax is how long a candidate waits for its server to end. One that is stuck must not keep it from following the voters.
 const stopMax = 5 * time.Second
 
-// The limits of a clerk.
+// The limits of a witness worker.
 const (
 	// listMax limits all pages of the pods.
 	listMax = 30 * time.Second

@@ -30,7 +30,7 @@ type Node struct {
 	deploy *gate.Gate
 	ports  *ports
 	client *http.Client // for Statuses
-	clerk  *clerk
+	worker *witnessWorker
 	local  string // localAddress
 
 	ctx   context.Context // ends with Leave
@@ -86,22 +86,22 @@ func Start(ctx context.Context, settings *config.Config, voters func(cluster uin
 	n.client = newStatusClient(n.keys)
 	n.ctx, n.stop = context.WithCancel(context.WithoutCancel(ctx))
 	log.Info("listening for the other candidates", "peer", n.ports.peer.Addr().String(), "data", n.seat.home.dir)
-	for _, task := range []func(){n.clerk.run, n.serve, n.runQueries, n.tend} {
+	for _, task := range []func(){n.worker.run, n.serve, n.runQueries, n.tend} {
 		n.tasks.Go(task)
 	}
 	return n, nil
 }
 
-// makeRules makes the rules and their clerk.
+// makeRules makes the rules and their witness worker.
 func (n *Node) makeRules() error {
 	e, random := n.cfg.Ephemeral, 1+rand.Uint64N(1<<63)
 	s := diskless.Settings{Name: n.cfg.Name, Zone: e.FailureDomain}
-	c, own, err := newClerk(n)
+	c, own, err := newWitnessWorker(n)
 	if err != nil {
 		return err
 	}
-	n.clerk, n.rules = c, witness.NewNode(s, *own, random, n.now())
-	c.api.Patience = c.requestMax()
+	n.worker, n.rules = c, witness.NewNode(s, *own, random, n.now())
+	c.api.Timeout = c.requestMax()
 	return nil
 }
 
@@ -111,7 +111,7 @@ func (n *Node) step(f func(now diskless.Time)) {
 	defer n.mu.Unlock()
 	n.observe()
 	f(n.now())
-	n.clerk.stepped()
+	n.worker.stepped()
 	reseated := n.reconcile()
 	n.crowd.Store(int64(n.countCrowd()))
 	if stamp := n.rules.Stamp(n.now()); stamp != n.stamp || reseated {
@@ -136,8 +136,8 @@ func (n *Node) tend() {
 	every := min(tendEvery, n.cfg.Ephemeral.Witness.TTL/10) // one of a pair must notice the other's silence within a term
 	for {
 		n.step(func(now diskless.Time) {
-			n.rules.Ails(n.ailment())
-			n.clerk.remind(now)
+			n.rules.Unhealthy(n.ailment())
+			n.worker.remind(now)
 			n.logState(now)
 			n.logHuddle(now)
 			n.noteDeployed(now)

@@ -103,7 +103,7 @@ func (n *Node) logState(now diskless.Time) {
 			return // on some platforms this lasts
 		}
 		level, text = slog.LevelWarn, "this candidate stands by"
-		if advice := n.clerk.adviseOnHolder(now); advice != "" && time.Since(r.since) > alarmAfter {
+		if advice := n.worker.adviseOnHolder(now); advice != "" && time.Since(r.since) > alarmAfter {
 			level, text = slog.LevelError, text+advice
 		}
 	case state == diskless.Stuck && time.Since(r.since) < alarmAfter:

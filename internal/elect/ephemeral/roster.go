@@ -18,9 +18,9 @@ import (
 	"veche/raft"
 )
 
-// A clerk does what a candidate has to do with its witness.
+// A witnessWorker does what a candidate has to do with its witness.
 // One goroutine sends all requests to Kubernetes, and makes all changes of members.
-type clerk struct {
+type witnessWorker struct {
 	*Node
 	api     *kube.Client
 	self    roster.InstanceID
@@ -37,10 +37,10 @@ type clerk struct {
 	wanted, granted atomic.Int64 // roster.Seconds
 }
 
-// newClerk returns the clerk of a candidate that has its home, and the settings for its rules.
-func newClerk(n *Node) (*clerk, *witness.Settings, error) {
+// newWitnessWorker returns the witness worker of a candidate that has its home, and the settings for its rules.
+func newWitnessWorker(n *Node) (*witnessWorker, *witness.Settings, error) {
 	w := n.cfg.Ephemeral.Witness
-	c := &clerk{Node: n, abort: func() {}, due: make(chan struct{}, 1)}
+	c := &witnessWorker{Node: n, abort: func() {}, due: make(chan struct{}, 1)}
 	settings := &witness.Settings{TTL: secondsOf(w.TTL)}
 	settings.Timeout, settings.Term = diskless.Time(w.Timeout.Milliseconds()), diskless.Time(w.TTL.Milliseconds())
 	api, err := kube.Open(&n.cfg.Platform, w.Name, w.Port)
@@ -61,13 +61,13 @@ func secondsOf(ttl time.Duration) roster.Seconds {
 }
 
 // stepped is called in each step, before a server is started.
-func (c *clerk) stepped() {
+func (c *witnessWorker) stepped() {
 	c.granted.Store(int64(c.rules.Grants(roster.Seconds(c.wanted.Swap(0)))))
 	c.applyWitness()
 }
 
 // recordTTL waits until the Roster records a TTL.
-func (c *clerk) recordTTL(ctx context.Context, ttl time.Duration) error {
+func (c *witnessWorker) recordTTL(ctx context.Context, ttl time.Duration) error {
 	for wanted := int64(secondsOf(ttl)); c.granted.Load() < wanted; {
 		c.wanted.Store(wanted)
 		c.wakeUp()
@@ -80,8 +80,8 @@ func (c *clerk) recordTTL(ctx context.Context, ttl time.Duration) error {
 	return nil
 }
 
-// remind wakes the clerk if it has an action. The caller holds mu.
-func (c *clerk) remind(now diskless.Time) {
+// remind wakes the witness worker if it has an action. The caller holds mu.
+func (c *witnessWorker) remind(now diskless.Time) {
 	action := c.rules.Action(now)
 	if action == witness.Survey && !c.rules.Last() || action == witness.Secede {
 		c.abort()
@@ -96,7 +96,7 @@ func (c *clerk) remind(now diskless.Time) {
 }
 
 // run does the actions until the candidate ends.
-func (c *clerk) run() {
+func (c *witnessWorker) run() {
 	pause := changePause
 	retry := func() { pause = c.pauseAfterFailure(pause) }
 	for c.ctx.Err() == nil && !c.findSelf() {
@@ -123,7 +123,7 @@ func (c *clerk) run() {
 }
 
 // pauseAfterFailure waits for about some time, and returns the next one.
-func (c *clerk) pauseAfterFailure(pause time.Duration) time.Duration {
+func (c *witnessWorker) pauseAfterFailure(pause time.Duration) time.Duration {
 	longest := watchPauseMax
 	if server := c.serving.Load(); server != nil && server.State().Role == raft.Leader {
 		longest = renewPauseMax
@@ -135,7 +135,7 @@ func (c *clerk) pauseAfterFailure(pause time.Duration) time.Duration {
 }
 
 // failed records and logs the error of a request, and returns false.
-func (c *clerk) failed(err error, read bool) bool {
+func (c *witnessWorker) failed(err error, read bool) bool {
 	c.step(func(diskless.Time) { c.rules.Failed(err.Error(), read) })
 	level := slog.LevelWarn
 	if _, lacks := errors.AsType[*kube.Lack](err); lacks {
@@ -152,7 +152,7 @@ func (c *clerk) failed(err error, read bool) bool {
 	return false
 }
 
-func (c *clerk) succeeded() {
+func (c *witnessWorker) succeeded() {
 	if !c.warned.IsZero() {
 		c.warned = time.Time{}
 		c.step(func(diskless.Time) { c.rules.Succeeded() })

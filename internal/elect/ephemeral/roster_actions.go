@@ -15,7 +15,7 @@ import (
 
 // findSelf tells the rules where the candidate runs.
 // Until then it takes no part, since founders may overlook a pod without the label.
-func (c *clerk) findSelf() bool {
+func (c *witnessWorker) findSelf() bool {
 	ctx, cancel := context.WithTimeout(c.ctx, c.requestMax())
 	defer cancel()
 	pod, err := c.api.Self(ctx)
@@ -34,7 +34,7 @@ func (c *clerk) findSelf() bool {
 }
 
 // work reads the Roster, and does what is due then. It reports whether that has succeeded.
-func (c *clerk) work() (ok bool) {
+func (c *witnessWorker) work() (ok bool) {
 	var skips bool
 	if c.step(func(now diskless.Time) { skips = c.rules.SkipsRead(now) }); skips && c.written != nil {
 		return c.record(c.written)
@@ -66,7 +66,7 @@ func (c *clerk) work() (ok bool) {
 }
 
 // record brings the Roster up to date, and then changes the members.
-func (c *clerk) record(read *kube.Lease) bool {
+func (c *witnessWorker) record(read *kube.Lease) bool {
 	server := c.serving.Load()
 	if server == nil {
 		return false
@@ -95,7 +95,7 @@ func (c *clerk) record(read *kube.Lease) bool {
 }
 
 // survey lists the pods, asks their candidates, and founds a cluster if the rules say so.
-func (c *clerk) survey(read *kube.Lease) bool {
+func (c *witnessWorker) survey(read *kube.Lease) bool {
 	var voters []roster.InstanceID
 	var lists bool
 	c.step(func(now diskless.Time) { voters, lists = c.rules.Voters(), c.rules.Lists(now) })
@@ -133,7 +133,7 @@ func (c *clerk) survey(read *kube.Lease) bool {
 }
 
 // listPods returns nil if the pods cannot be listed, since the candidate can do without.
-func (c *clerk) listPods(voters []roster.InstanceID) []roster.Pod {
+func (c *witnessWorker) listPods(voters []roster.InstanceID) []roster.Pod {
 	limit := listMax
 	if s := c.hold.state.Load(); s != nil && s.Founds != 0 { // a founding needs no list after that
 		limit = min(max(time.Duration(s.Founds-c.now())*time.Millisecond, optionalMax), listMax)
@@ -152,7 +152,7 @@ func (c *clerk) listPods(voters []roster.InstanceID) []roster.Pod {
 
 // write replaces the Roster that was read, and makes read the new version.
 // After a failure, the next read shows the outcome.
-func (c *clerk) write(ctx context.Context, read *kube.Lease, r *roster.Roster) bool {
+func (c *witnessWorker) write(ctx context.Context, read *kube.Lease, r *roster.Roster) bool {
 	ctx, cancel := context.WithTimeout(ctx, c.writeMax())
 	defer cancel()
 	defer measure(&c.writeTook, time.Now())
@@ -168,17 +168,17 @@ func (c *clerk) write(ctx context.Context, read *kube.Lease, r *roster.Roster) b
 }
 
 // passLeadership lets another voter lead if only that one reaches the witness.
-func (c *clerk) passLeadership() {
+func (c *witnessWorker) passLeadership() {
 	var heir raft.NodeID
 	if c.step(func(now diskless.Time) { heir = c.rules.Heir(now) }); heir != 0 &&
-		c.StepAside(c.ctx, uint64(heir), c.cfg.Ephemeral.Witness.TTL) == nil {
+		c.TransferLeadership(c.ctx, uint64(heir), c.cfg.Ephemeral.Witness.TTL) == nil {
 		c.log.Info("moved Raft's leadership to a voter that can read the roster")
 	}
 }
 
-// close ends the clerk after run has returned. It records that the last voter has stopped, if that was
+// close ends the witness worker after run has returned. It records that the last voter has stopped, if that was
 // this one, so that the next founder need not wait.
-func (c *clerk) close(last raft.NodeID, server *voter.Seated) {
+func (c *witnessWorker) close(last raft.NodeID, server *voter.Seated) {
 	defer c.api.Close()
 	if last == 0 || server == nil {
 		return

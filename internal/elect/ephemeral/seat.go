@@ -107,7 +107,7 @@ func (n *Node) startServer() bool {
 	s := &n.seat
 	self, _ := s.taken.Config.Member(s.taken.ID)
 	given := voter.Seat{Seat: *s.taken, Dir: s.dir(), Addr: self.PeerAddr, Keys: n.keys, Changed: n.wake}
-	given.RecordTTL, given.Witness = n.clerk.recordTTL, n.clerk.newCover()
+	given.RecordTTL, given.Witness = n.worker.recordTTL, n.worker.newCover()
 	n.ports.openOutlets(&given)
 	server, err := voter.TakeSeat(n.ctx, n.cfg, given, voter.Lower(n.log, isRoutine))
 	if err != nil {

@@ -8,14 +8,14 @@ import (
 	"veche/internal/rules/sharing"
 )
 
-// serveReports tells a further process of this candidate what its own steward is told.
+// serveReports tells a secondary process of this candidate what its own steward is told.
 func (n *Node) serveReports(w http.ResponseWriter, r *http.Request) {
 	settings := sharedport.Settings(n.cfg)
 	sharedport.Report(w, r, func() (report sharing.Report, changed <-chan struct{}) {
 		n.step(func(now diskless.Time) {
 			status := n.rules.Status(now)
 			report = sharing.Report{
-				Settings: settings, Addr: n.near(status.Addr, status.Addr), Leaving: status.Wish == diskless.Leave,
+				Settings: settings, Addr: n.near(status.Addr, status.Addr), Leaving: status.DesiredRole == diskless.Leave,
 				Cluster: status.View.Cluster, Revision: status.View.Revision,
 			}
 			for _, addr := range n.nearVoters() {

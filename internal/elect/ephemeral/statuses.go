@@ -39,7 +39,7 @@ type request struct {
 // scope returns what candidates must have in common. Addresses are reused, so one that was dialed may belong to another application.
 func (n *Node) scope() string {
 	const form = "%v of the namespace %s in --peers and the --cluster-token %q" // the last release compares the text
-	return fmt.Sprintf(form, n.cfg.Ephemeral.Witness, n.clerk.api.Namespace, n.cfg.ClusterToken)
+	return fmt.Sprintf(form, n.cfg.Ephemeral.Witness, n.worker.api.Namespace, n.cfg.ClusterToken)
 }
 
 // leasePort matches the peer port in the scope of a Lease.
@@ -57,7 +57,7 @@ func (n *Node) sharesWitness(scope string) bool {
 	return strings.HasPrefix(scope, w.Label()+":")
 }
 
-// Dialer returns a function that connects to what a candidate serves to other candidates and to its further processes.
+// Dialer returns a function that connects to what a candidate serves to other candidates and to its secondary processes.
 func Dialer(keys *secure.Keys) network.DialFunc {
 	return keys.Dialer(func(ctx context.Context, kind, addr string) (net.Conn, error) {
 		conn, err := network.DialWithin(ctx, dialMax, kind, addr)
@@ -164,7 +164,7 @@ func (n *Node) serveStatuses(w http.ResponseWriter, r *http.Request) {
 	}
 	if !n.accepts(q.Scope) {
 		if c := &q.Status; c.Pod == nil && c.Live { // of the last release, with an ephemeral list or DNS
-			n.noteOutsider(c.Name, c.Addr, true)
+			n.noteForeigner(c.Name, c.Addr, true)
 		}
 		http.Error(w, n.scope(), http.StatusConflict)
 		return

@@ -112,19 +112,19 @@ func TestLeave_EndsWithinTheGrace(t *testing.T) {
 }
 
 // Goal: a last voter does not wait for a candidate that dials out but accepts no connection, and warns of the loss.
-// That one then founds a cluster at once, which serves it and a further process despite the wrong address.
+// That one then founds a cluster at once, which serves it and a secondary process despite the wrong address.
 // Method: its pod lacks the label, since the list would show it at its true address.
 func TestLeave_AwaitsNoUnreachableOne(t *testing.T) {
 	withWitness(t, 1, func(w *workload, old []*testbed.Member) {
 		next, wrong := w.create(testbed.Pod{Unlabelled: true}), w.wrongAddress()
-		further := next.Beside("further")
+		secondary := next.Beside("further")
 		w.start(next, wrong).App().AwaitUnready("the leader cannot connect")
 		if took := w.removeAll(old, func() {}); took > 5*time.Second {
 			w.Errorf("the last voter has ended after %v", took)
 		}
 		old[0].MustLog("WARN", strands)
 		w.electsWithin(next, 0, 5*time.Second)
-		w.electsWithin(w.start(further, wrong), 0, time.Second)
+		w.electsWithin(w.start(secondary, wrong), 0, time.Second)
 	})
 }
 

@@ -11,7 +11,7 @@ import (
 	"veche/internal/service/api"
 )
 
-// hold is what a clerk keeps beside the rules.
+// hold is what a witness worker keeps beside the rules.
 type hold struct {
 	master  atomic.Bool                     // the steward holds a term
 	state   atomic.Pointer[witness.Summary] // as of the latest step
@@ -19,7 +19,7 @@ type hold struct {
 	passing atomic.Bool                     // a transfer of the leadership is under way
 	askedAt atomic.Int64                    // when it has last asked a member that has dialed it
 
-	testing chan struct{} // closed when the latest test of the disk has ended; only the clerk uses it
+	testing chan struct{} // closed when the latest test of the disk has ended; only the witness worker uses it
 	podless bool          // it has logged that it does without pods; likewise
 
 	// Node.mu guards the rest.
@@ -30,7 +30,7 @@ type hold struct {
 
 // A cover tells one server until when it may serve. It does so without Node.mu, which is held while that server stops.
 type cover struct {
-	c     *clerk
+	c     *witnessWorker
 	until atomic.Int64
 }
 
@@ -41,7 +41,7 @@ func (v *cover) Covers() bool { return int64(v.c.now()) < v.until.Load() }
 func (v *cover) Report() *api.WitnessReport { return v.c.Witness() }
 
 // newCover returns the cover of a server that is about to start. The caller holds mu.
-func (c *clerk) newCover() voter.Witness {
+func (c *witnessWorker) newCover() voter.Witness {
 	c.hold.cover = &cover{c: c}
 	c.hold.cover.until.Store(int64(c.rules.CoveredUntil()))
 	return c.hold.cover
@@ -49,7 +49,7 @@ func (c *clerk) newCover() voter.Witness {
 
 // SetMaster records whether the steward holds a term.
 func (n *Node) SetMaster(holds bool) {
-	if n.clerk.hold.master.Swap(holds) != holds {
+	if n.worker.hold.master.Swap(holds) != holds {
 		n.wakeUp()
 	}
 }
@@ -58,7 +58,7 @@ func (n *Node) SetMaster(holds bool) {
 func (n *Node) Witness() *api.WitnessReport {
 	w, now := n.cfg.Ephemeral.Witness, n.now()
 	r := &api.WitnessReport{Name: w.Label(), Timeout: w.Timeout.Milliseconds()}
-	if s := n.clerk.hold.state.Load(); s != nil {
+	if s := n.worker.hold.state.Load(); s != nil {
 		r.Cover, r.Founds = int64(max(s.Covered-now, 0)), int64(max(s.Founds-now, 0))
 		r.Holder, r.Held, r.Failure = s.Holder, s.Held && r.Cover > 0, s.Failure
 	}
@@ -66,7 +66,7 @@ func (n *Node) Witness() *api.WitnessReport {
 }
 
 // applyWitness makes the server agree with the rules. The caller holds mu.
-func (c *clerk) applyWitness() {
+func (c *witnessWorker) applyWitness() {
 	h, server, now := &c.hold, c.seat.server, c.now()
 	c.rules.Steward(h.master.Load(), c.unfit.Load())
 	h.state.Store(new(c.rules.Summary(now)))
@@ -88,7 +88,7 @@ func (c *clerk) applyWitness() {
 
 // tendWitness logs what has changed, and lets another voter lead if only that one reaches the witness.
 // The caller holds mu.
-func (c *clerk) tendWitness(now diskless.Time) {
+func (c *witnessWorker) tendWitness(now diskless.Time) {
 	h, s := &c.hold, c.rules.Summary(now)
 	uncovered := c.seat.server != nil && s.Covered != 0 && now >= s.Covered
 	switch w := c.cfg.Ephemeral.Witness; {
@@ -115,7 +115,7 @@ func (c *clerk) tendWitness(now diskless.Time) {
 }
 
 // adviseOnHolder returns the end of a sentence about a holder of the witness that cannot be reached, or "".
-func (c *clerk) adviseOnHolder(now diskless.Time) string {
+func (c *witnessWorker) adviseOnHolder(now diskless.Time) string {
 	for _, addr := range c.rules.Summary(now).Unreached {
 		if _, port, err := net.SplitHostPort(addr); err == nil {
 			return ", since it cannot reach the holder of the witness; let the candidates reach each other at port " +

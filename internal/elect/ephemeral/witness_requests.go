@@ -10,13 +10,13 @@ import (
 	"veche/internal/rules/founding/witness"
 )
 
-func (c *clerk) requestMax() time.Duration {
+func (c *witnessWorker) requestMax() time.Duration {
 	return time.Duration(c.rules.RequestMax()) * time.Millisecond
 }
 
 // writeMax returns how long the next write may take. It is not repeated meanwhile, and no member can change.
 // So it gets all of requestMax only from a witness that has been slow.
-func (c *clerk) writeMax() time.Duration {
+func (c *witnessWorker) writeMax() time.Duration {
 	return min(c.requestMax(), max(writeMin, 3*c.readTook, 3*c.writeTook))
 }
 
@@ -25,7 +25,7 @@ func measure(took *time.Duration, began time.Time) { *took = time.Since(began) }
 
 // read reads the Roster. It sends further reads while that has no answer, since a lost packet or a dead connection
 // would use up the cover.
-func (c *clerk) read() (*kube.Lease, error) {
+func (c *witnessWorker) read() (*kube.Lease, error) {
 	ctx, cancel := context.WithTimeout(c.ctx, c.requestMax())
 	defer cancel()
 	defer measure(&c.readTook, time.Now())
@@ -67,7 +67,7 @@ func readingOf(l *kube.Lease) witness.Reading {
 }
 
 // secede asks the witness to stand in for the other voter of a pair.
-func (c *clerk) secede(read *kube.Lease) bool {
+func (c *witnessWorker) secede(read *kube.Lease) bool {
 	c.pause(testEvery, c.testDisk())
 	var claim *roster.Roster
 	c.step(func(now diskless.Time) {
@@ -78,7 +78,7 @@ func (c *clerk) secede(read *kube.Lease) bool {
 }
 
 // findPod returns the candidate's pod once the witness answers. The pod is zero if a right or the label is missing.
-func (c *clerk) findPod() (roster.Pod, error) {
+func (c *witnessWorker) findPod() (roster.Pod, error) {
 	if _, err := c.read(); err != nil {
 		return roster.Pod{}, err
 	}
@@ -92,7 +92,7 @@ func (c *clerk) findPod() (roster.Pod, error) {
 }
 
 // noteNoPods logs once that the pods cannot be listed.
-func (c *clerk) noteNoPods(reason error) {
+func (c *witnessWorker) noteNoPods(reason error) {
 	if !c.hold.podless && c.ctx.Err() == nil {
 		c.hold.podless = true
 		c.log.Info("this candidate does without the list of pods, which only makes a first start faster", "why", reason)

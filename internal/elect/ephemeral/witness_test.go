@@ -15,8 +15,8 @@ import (
 	"veche/internal/rules/founding/roster"
 )
 
-// With the defaults, a founder outwaits a cluster no sooner than after outwaitMin, counted from the fault.
-const outwaitMin, outwaitMax = 13400 * time.Millisecond, 17 * time.Second
+// With the defaults, a founder waits out a cluster no sooner than after waitOutMin, counted from the fault.
+const waitOutMin, waitOutMax = 13400 * time.Millisecond, 17 * time.Second
 
 // Goal: candidates create the Lease, start at once, keep their values through a deploy, and wake from zero at once.
 func TestWitness_StartsDeploysAndWakes(t *testing.T) {
@@ -52,7 +52,7 @@ func TestWitness_StartsDeploysAndWakes(t *testing.T) {
 func TestWitness_CutOffMajorityStops(t *testing.T) {
 	withWitness(t, 3, func(w *workload, pods []*testbed.Member) {
 		j := w.work(pods...)
-		j.replacedWithin(outwaitMin, outwaitMax, func() {
+		j.replacedWithin(waitOutMin, waitOutMax, func() {
 			pods[2].Cut(pods[:2]...)
 			w.k.Cut(pods[:2]...)
 			w.k.DeletePod(pods[0])
@@ -177,7 +177,7 @@ func TestWitness_PodsThatDoNotRun(t *testing.T) {
 	withWitness(t, 3, func(w *workload, pods []*testbed.Member) {
 		j := w.work(pods...)
 		w.create(testbed.Pod{Template: "no image"})
-		j.replacedWithin(outwaitMin, outwaitMax, func() { pods[0].Kill(); pods[1].Kill() })
+		j.replacedWithin(waitOutMin, waitOutMax, func() { pods[0].Kill(); pods[1].Kill() })
 	})
 }
 
@@ -194,7 +194,7 @@ func TestWitness_PodsThatCannotMeet(t *testing.T) {
 		if j.undisturbed(15*time.Second, func() {}); other.Log() != before || strings.Count(before, "ERROR") != 1 {
 			w.Errorf("a candidate that stands by fills its log:\n%s", other.Log())
 		}
-		j.replacedWithin(outwaitMin, outwaitMax, func() { w.lose(pods[0]) })
+		j.replacedWithin(waitOutMin, waitOutMax, func() { w.lose(pods[0]) })
 	})
 }
 
@@ -204,7 +204,7 @@ func TestWitness_AnotherTokenBlocksNothing(t *testing.T) {
 		next := w.start(w.create(testbed.Pod{Template: "v2"}), "--cluster-token=other")
 		next.MustLog("--cluster-token", "founds a new cluster in")
 		w.k.Cut(w.start(w.create(testbed.Pod{})), pods[0])
-		w.electsWithin(next, outwaitMin, outwaitMax)
+		w.electsWithin(next, waitOutMin, waitOutMax)
 	})
 }
 
@@ -216,7 +216,7 @@ func TestWitness_LastVoterMakesWay(t *testing.T) {
 		w.start(other)
 		w.k.TerminatePod(pods[0])
 		pods[0].Terminate()
-		w.electsWithin(other, outwaitMin, outwaitMax)
+		w.electsWithin(other, waitOutMin, waitOutMax)
 	})
 }
 
@@ -240,7 +240,7 @@ func TestWitness_HungClusterMakesWay(t *testing.T) {
 	})
 }
 
-// Goal: a covered leader fills an erased record again. A cluster that is cut off is outwaited, although it is erased.
+// Goal: a covered leader fills an erased record again. A cluster that is cut off is waited out, although it is erased.
 func TestWitness_ErasedRecord(t *testing.T) {
 	withWitness(t, 1, func(w *workload, pods []*testbed.Member) {
 		j, epoch := w.work(pods...), w.k.Roster().Epoch
@@ -285,7 +285,7 @@ func TestWitness_WaitingCandidatesSpareTheServer(t *testing.T) {
 }
 
 // Goal: a pod that crashes again and again, each time before its cluster serves, does not keep a healthy one waiting.
-func TestWitness_CrashingFounderIsOutwaited(t *testing.T) {
+func TestWitness_CrashingFounderIsWaitedOut(t *testing.T) {
 	withWitness(t, 1, func(w *workload, pods []*testbed.Member) {
 		pods[0].Kill()
 		healthy := w.start(w.create(testbed.Pod{})).App().Work("job")
@@ -328,7 +328,7 @@ func TestWitness_SharesTheLeaseWithAnotherElection(t *testing.T) {
 	})
 }
 
-// Goal: a founder whose claim succeeds after it has given that up does not outwait itself.
+// Goal: a founder whose claim succeeds after it has given that up does not wait out itself.
 func TestWitness_LateClaimCostsNoTimeout(t *testing.T) {
 	withWitness(t, 1, func(w *workload, pods []*testbed.Member) {
 		pods[0].Kill()
@@ -357,7 +357,7 @@ func TestWitness_RefusedLeaderMakesWay(t *testing.T) {
 	for _, replicas := range testenv.Rows([]int{1, 3}) {
 		withWitness(t, replicas, func(w *workload, pods []*testbed.Member) {
 			j := w.work(pods...)
-			j.replacedWithin(outwaitMin, outwaitMax, func() {
+			j.replacedWithin(waitOutMin, waitOutMax, func() {
 				w.k.ForbidWrites(pods...)
 				j.add(w.start(w.create(testbed.Pod{})))
 			})
@@ -378,7 +378,7 @@ func TestWitness_RefusedLeadersTakeTurns(t *testing.T) {
 	})
 }
 
-// Goal: pods that all return at new addresses find each other, and so need not outwait their own cluster.
+// Goal: pods that all return at new addresses find each other, and so need not wait out their own cluster.
 func TestWitness_RebootCostsNoTimeout(t *testing.T) {
 	for _, replicas := range testenv.Rows([]int{2, 3}) {
 		withWitness(t, replicas, func(w *workload, pods []*testbed.Member) {

@@ -52,9 +52,9 @@ type attempt[T any] struct {
 // network costs requests but no time. The error is that of ctx, or wraps ErrRefused.
 func Call[T any](ctx context.Context, c *Client, send func(context.Context, Conn) (T, error)) (Answer[T], error) {
 	c.mu.Lock()
-	patience := c.endpoints[c.current].standing.patience(c.patience)
+	timeout := c.endpoints[c.current].standing.timeout(c.timeout)
 	c.mu.Unlock()
-	return call(ctx, c, patience, send)
+	return call(ctx, c, timeout, send)
 }
 
 // callInBulk is Call for requests that come in thousands. Late answers to them are more often a sign
@@ -63,7 +63,7 @@ func callInBulk[T any](ctx context.Context, c *Client, send func(context.Context
 	return call(ctx, c, retryMax, send)
 }
 
-func call[T any](ctx context.Context, c *Client, patience time.Duration, send func(context.Context, Conn) (T, error)) (Answer[T], error) {
+func call[T any](ctx context.Context, c *Client, timeout time.Duration, send func(context.Context, Conn) (T, error)) (Answer[T], error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	n, began := len(c.endpoints), time.Now()
@@ -94,7 +94,7 @@ func call[T any](ctx context.Context, c *Client, patience time.Duration, send fu
 				another.Reset(0)
 			}
 		case <-another.C:
-			another.Reset(min(patience, warnAfter))
+			another.Reset(min(timeout, warnAfter))
 			c.noteSilence(began, errs)
 			passed := 0
 			for ; passed < n && c.isAsked(next, running); passed++ {
@@ -135,7 +135,7 @@ func call[T any](ctx context.Context, c *Client, patience time.Duration, send fu
 			} else if c.endpoints[a.at].inside {
 				another.Reset(min(retryMin+time.Since(began)/2, retryInsideMax))
 			} else {
-				another.Reset(min(retryMin+time.Since(began)/2, max(patience, time.Since(began)/8), retryMax))
+				another.Reset(min(retryMin+time.Since(began)/2, max(timeout, time.Since(began)/8), retryMax))
 			}
 		}
 	}

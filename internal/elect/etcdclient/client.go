@@ -23,8 +23,8 @@ import (
 	"veche/internal/sys/sleep"
 )
 
-// PatiencesInTTL is the ratio of a steward's TTL to its client's patience.
-const PatiencesInTTL = 10
+// TimeoutsInTTL is the ratio of a steward's TTL to its client's timeout.
+const TimeoutsInTTL = 10
 
 // loneConns is how many connections a client with one address may open. That may be a balancer's, so a late answer is
 // a reason to ask over another connection, as at another address. Each is opened when it is first needed.
@@ -33,7 +33,7 @@ const loneConns = 3
 // Client sends requests to the endpoints of one cluster.
 type Client struct {
 	endpoints []*endpoint
-	patience  time.Duration // after which the next endpoint is asked too
+	timeout   time.Duration // after which the next endpoint is asked too
 	log       *slog.Logger
 	ctx       context.Context // ends with Close
 	cancel    context.CancelFunc
@@ -59,28 +59,28 @@ type Client struct {
 	watches  *watchStream  // to the current endpoint; may be nil
 }
 
-func newClient(endpoints []*endpoint, patience time.Duration, log *slog.Logger) *Client {
-	c := &Client{endpoints: endpoints, patience: patience, log: log, began: time.Now()}
+func newClient(endpoints []*endpoint, timeout time.Duration, log *slog.Logger) *Client {
+	c := &Client{endpoints: endpoints, timeout: timeout, log: log, began: time.Now()}
 	c.founded, c.moved = make(chan struct{}), make(chan struct{})
-	c.pace.TTL = election.Time(PatiencesInTTL * patience)
+	c.pace.TTL = election.Time(TimeoutsInTTL * timeout)
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	return c
 }
 
 // Over returns a client of a server in this process.
-func Over(name string, conn *grpc.ClientConn, patience time.Duration, log *slog.Logger) *Client {
+func Over(name string, conn *grpc.ClientConn, timeout time.Duration, log *slog.Logger) *Client {
 	e := &endpoint{conn: conn, inside: true}
 	e.addr.Store(&name)
-	c := newClient([]*endpoint{e}, patience, log)
+	c := newClient([]*endpoint{e}, timeout, log)
 	c.identity.Listed = true
 	return c
 }
 
 // Dial returns a client of some addresses, with the keys of ctx. It succeeds if none answers. Unless
-// id knows the cluster, it refuses addresses that answer for different clusters within patience of
+// id knows the cluster, it refuses addresses that answer for different clusters within timeout of
 // each other.
-func Dial(ctx context.Context, addrs []string, id election.Identity, patience time.Duration, log *slog.Logger) (*Client, error) {
-	c := newClient(nil, patience, log)
+func Dial(ctx context.Context, addrs []string, id election.Identity, timeout time.Duration, log *slog.Logger) (*Client, error) {
+	c := newClient(nil, timeout, log)
 	if c.lone = len(addrs) == 1; c.lone {
 		addrs = slices.Repeat(addrs, loneConns)
 	}
@@ -124,7 +124,7 @@ func (c *Client) survey(ctx context.Context) error {
 		case a.cluster == 0:
 		case first.cluster == 0:
 			first, c.current = a, a.at
-			defer time.AfterFunc(c.patience, cancel).Stop()
+			defer time.AfterFunc(c.timeout, cancel).Stop()
 		case a.cluster != first.cluster:
 			return cli.Usagef("the endpoints %s and %s belong to different clusters, which would each elect a master; name those of one",
 				c.endpoints[first.at].name(), c.endpoints[a.at].name())
@@ -197,7 +197,7 @@ func (c *Client) noteAnswer(at int, began time.Time) {
 	c.answered = time.Now()
 	c.pace.RoundTrip(election.Time(c.answered.Sub(began)))
 	c.endpoints[at].standing.answers(began, c.answered)
-	if at != c.current && c.endpoints[c.current].standing.yields(began, c.answered, c.patience) {
+	if at != c.current && c.endpoints[c.current].standing.yields(began, c.answered, c.timeout) {
 		if from, to := c.endpoints[c.current].name(), c.endpoints[at].name(); from == to {
 			c.log.Info("moved to another connection", "endpoint", to)
 		} else if from != "" {
@@ -235,7 +235,7 @@ func (c *Client) noteSilence(since time.Time, errs []error) {
 		}
 	}
 	text, warned := "the service does not answer", &c.warned
-	if c.answered.After(since) && time.Since(c.answered) < max(warnAfter, 4*c.patience) {
+	if c.answered.After(since) && time.Since(c.answered) < max(warnAfter, 4*c.timeout) {
 		text, warned = "a request keeps failing", &c.failed
 	}
 	if slices.ContainsFunc(errs, func(err error) bool { return errors.Is(err, rpctypes.ErrGRPCNoSpace) }) {

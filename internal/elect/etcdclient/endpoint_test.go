@@ -31,10 +31,10 @@ func (r *refuser) Txn(context.Context, *pb.TxnRequest) (*pb.TxnResponse, error) 
 }
 
 // withOneEndpoint returns a client that treats an address as it does each one among several.
-func withOneEndpoint(ctx context.Context, t *testing.T, addr string, patience time.Duration) *Client {
+func withOneEndpoint(ctx context.Context, t *testing.T, addr string, timeout time.Duration) *Client {
 	e, err := dialEndpoint(ctx, addr)
 	testenv.Check(t, err)
-	return newClient([]*endpoint{e}, patience, slog.New(slog.DiscardHandler))
+	return newClient([]*endpoint{e}, timeout, slog.New(slog.DiscardHandler))
 }
 
 // Goal: a client behind one address leaves a member that refers it to the others and keeps the connection, at most once

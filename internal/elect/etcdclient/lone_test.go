@@ -31,7 +31,7 @@ func (l *laggard) Txn(context.Context, *pb.TxnRequest) (*pb.TxnResponse, error) 
 	return &pb.TxnResponse{Header: &pb.ResponseHeader{ClusterId: l.cluster, MemberId: l.cluster, Revision: 1}}, nil
 }
 
-// behindOneAddress returns a client with a patience of 200 ms. Its first connection leads to the first member, and
+// behindOneAddress returns a client with a timeout of 200 ms. Its first connection leads to the first member, and
 // all others to the last one. ask makes a request.
 func behindOneAddress(t *testing.T, known uint64, members ...*laggard) (client *Client, ask func()) {
 	on := memnet.Loopback(t)

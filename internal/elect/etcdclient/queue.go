@@ -41,7 +41,7 @@ func (c *Client) Do(ctx context.Context, r election.Request, ttl time.Duration, 
 			_, err = ifCreated(ctx, conn, key, r.Token, &pb.RequestOp{
 				Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: &pb.DeleteRangeRequest{Key: key}},
 			})
-		case election.Knock:
+		case election.Preempt:
 			_, err = ifCreated(ctx, conn, []byte(r.Key()), r.Token, put([]byte(r.Key()), r.Value, r.Lease))
 		}
 		if errors.Is(err, rpctypes.ErrGRPCLeaseNotFound) {

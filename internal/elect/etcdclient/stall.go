@@ -28,11 +28,11 @@ func despiteStall(send sendFunc) sendFunc {
 		ctx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		second := make(chan Result, 1)
-		patience := k.c.patience
+		timeout := k.c.timeout
 		if s := k.e.socket.Load(); s != nil && s.stalledLately() {
-			patience /= 4
+			timeout /= 4
 		}
-		defer time.AfterFunc(patience, func() {
+		defer time.AfterFunc(timeout, func() {
 			if res, err := k.sendOnceStalled(ctx, send); err == nil {
 				second <- res
 				cancel()

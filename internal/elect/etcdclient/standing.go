@@ -5,8 +5,8 @@ import "time"
 // slowerMax is how many times as long as another endpoint the current one may take.
 const slowerMax = 4
 
-// patiencesMax is how many times the least patience a slow endpoint gets. A term must outlast two such waits in a row.
-const patiencesMax = 3
+// timeoutsMax is how many times the least timeout a slow endpoint gets. A term must outlast two such waits in a row.
+const timeoutsMax = 3
 
 // A standing is how an endpoint has done lately. It decides when a client moves to another one.
 //
@@ -24,10 +24,10 @@ func (s *standing) answers(began, now time.Time) {
 	*s = standing{answered: now, takes: max(now.Sub(began), s.takes/4*3)}
 }
 
-// patience returns how long to wait for the endpoint before another one is asked too. If it has been slow, the
+// timeout returns how long to wait for the endpoint before another one is asked too. If it has been slow, the
 // others are likely to be so as well, and asking all would multiply their load.
-func (s *standing) patience(least time.Duration) time.Duration {
-	return min(max(2*s.takes, least), patiencesMax*least)
+func (s *standing) timeout(least time.Duration) time.Duration {
+	return min(max(2*s.takes, least), timeoutsMax*least)
 }
 
 func (s *standing) asked(now time.Time) {
@@ -37,9 +37,9 @@ func (s *standing) asked(now time.Time) {
 }
 
 // yields reports whether to leave the endpoint for one that answers now to an attempt that began at a time.
-func (s *standing) yields(began, now time.Time, patience time.Duration) bool {
+func (s *standing) yields(began, now time.Time, timeout time.Duration) bool {
 	if s.awaited.IsZero() || !s.answered.Before(began) {
 		return false
 	}
-	return s.failed || now.Sub(s.awaited) > 2*patience+slowerMax*now.Sub(began)
+	return s.failed || now.Sub(s.awaited) > 2*timeout+slowerMax*now.Sub(began)
 }

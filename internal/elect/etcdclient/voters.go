@@ -18,22 +18,22 @@ const votersMax = 5
 var errVacant = errors.New("no voter is known")
 
 // AmongVoters returns a client of voters that come and go, with the keys of ctx. It has none before SetVoters is called.
-func AmongVoters(ctx context.Context, patience time.Duration, log *slog.Logger) (*Client, error) {
-	return amongVoters(ctx, clientDialer(ctx), patience, log)
+func AmongVoters(ctx context.Context, timeout time.Duration, log *slog.Logger) (*Client, error) {
+	return amongVoters(ctx, clientDialer(ctx), timeout, log)
 }
 
 // Through is AmongVoters with a function that connects only to members of the cluster. So one refusal stands for all.
 // The function makes its socket with network.Dial.
-func Through(ctx context.Context, dial network.DialFunc, patience time.Duration, log *slog.Logger) (*Client, error) {
-	c, err := amongVoters(ctx, dial, patience, log)
+func Through(ctx context.Context, dial network.DialFunc, timeout time.Duration, log *slog.Logger) (*Client, error) {
+	c, err := amongVoters(ctx, dial, timeout, log)
 	if err == nil {
 		c.vouched = true
 	}
 	return c, err
 }
 
-func amongVoters(ctx context.Context, dial network.DialFunc, patience time.Duration, log *slog.Logger) (*Client, error) {
-	c := newClient(nil, patience, log)
+func amongVoters(ctx context.Context, dial network.DialFunc, timeout time.Duration, log *slog.Logger) (*Client, error) {
+	c := newClient(nil, timeout, log)
 	c.roams = true
 	for range votersMax {
 		e, err := dialEndpointBy(ctx, "", dial)
@@ -77,7 +77,7 @@ func (c *Client) SetVoters(cluster uint64, addrs []string) {
 			e.moveTo(fresh[0])
 			fresh = fresh[1:]
 			// Otherwise all stewards would connect at once when another voter fails, and delay the election of a leader.
-			time.AfterFunc(rand.N(PatiencesInTTL*c.patience), e.conn.Connect)
+			time.AfterFunc(rand.N(TimeoutsInTTL*c.timeout), e.conn.Connect)
 		case e.name() != "":
 			e.moveTo("")
 		}

@@ -26,8 +26,8 @@ type Client struct {
 	Namespace string
 	Pod       roster.InstanceID
 	Server    string // host:port
-	// Patience raises the limits of a request, and of a pause that the server asks for. The same holds for it.
-	Patience time.Duration
+	// Timeout raises the limits of a request, and of a pause that the server asks for. The same holds for it.
+	Timeout time.Duration
 
 	lease     string
 	port      uint16         // the peer port of all pods

@@ -188,10 +188,10 @@ func TestClient_PausesForABusyServer(t *testing.T) {
 	})
 }
 
-// Goal: a server that is unavailable gets its pause too, and a long one from a client that has the patience.
+// Goal: a server that is unavailable gets its pause too, and a long one from a client that has the timeout.
 func TestClient_PausesForAnUnavailableServer(t *testing.T) {
 	inPod(t, func(s *scene) {
-		s.client.Patience = time.Minute
+		s.client.Timeout = time.Minute
 		s.k.Intercept(func(w http.ResponseWriter, _ *http.Request) bool {
 			w.Header().Set("Retry-After", "40")
 			w.WriteHeader(http.StatusServiceUnavailable)

@@ -93,7 +93,7 @@ func (c *Client) send(ctx context.Context, q request) ([]byte, error) {
 		return body, nil
 	case res.StatusCode == http.StatusTooManyRequests, res.Header.Get("Retry-After") != "":
 		seconds, _ := strconv.ParseInt(res.Header.Get("Retry-After"), 10, 32) // without one, the shortest pause applies
-		pause := min(time.Duration(max(seconds, 1))*time.Second, max(pauseMax, c.Patience))
+		pause := min(time.Duration(max(seconds, 1))*time.Second, max(pauseMax, c.Timeout))
 		c.quietUntil.Store(new(time.Now().Add(pause)))
 	}
 	r := &refusal{code: res.StatusCode}
@@ -104,7 +104,7 @@ func (c *Client) send(ctx context.Context, q request) ([]byte, error) {
 }
 
 func (c *Client) exchange(ctx context.Context, q request) (*http.Response, []byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, max(requestMax, c.Patience))
+	ctx, cancel := context.WithTimeout(ctx, max(requestMax, c.Timeout))
 	defer cancel()
 	token, err := c.file("token")
 	if err != nil {

@@ -87,7 +87,7 @@ func (c *Client) Close() {
 	c.tasks.Wait()
 }
 
-// Hurry says that the steward stops, and has little time to resign; see table.Patience.Overdue. It may be called once.
+// Hurry says that the steward stops, and has little time to resign; see table.Timeout.Overdue. It may be called once.
 func (c *Client) Hurry() { close(c.hurry) }
 
 func (c *Client) now() table.Time { return table.Time(time.Since(c.began)) }

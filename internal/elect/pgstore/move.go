@@ -92,8 +92,8 @@ func (c *Client) closeWitness() []statement {
 	return []statement{bind(sqlClose, nil, text(c.cfg.Witness))}
 }
 
-// outwaitWitness returns the row once it may be taken. If there is none, it returns the zero value.
-func (c *Client) outwaitWitness(ctx context.Context) (witnessRow, error) {
+// waitOutWitness returns the row once it may be taken. If there is none, it returns the zero value.
+func (c *Client) waitOutWitness(ctx context.Context) (witnessRow, error) {
 	defer c.troubles.setWait("")
 	for move := (table.Move{}); c.cfg.Witness != ""; {
 		rows, err := c.readWitnesses(ctx, c.cfg.Witness)

@@ -28,8 +28,8 @@ func (c *Client) Do(
 		err = c.revoke(ctx, r, now)
 	case election.Remove:
 		err = c.remove(ctx, r, now)
-	case election.Knock:
-		err = c.knock(ctx, r)
+	case election.Preempt:
+		err = c.preempt(ctx, r)
 	}
 	return res, err
 }
@@ -37,7 +37,7 @@ func (c *Client) Do(
 // grant gets a lease. Each attempt draws another id, so that a late one brings back no lease that has ended.
 func (c *Client) grant(ctx context.Context, res *backend.Result, now func() election.Time) error {
 	for {
-		row, err := c.outwaitWitness(ctx)
+		row, err := c.waitOutWitness(ctx)
 		if err != nil {
 			return err
 		}
@@ -108,9 +108,9 @@ func (c *Client) remove(ctx context.Context, r election.Request, now func() elec
 	return err
 }
 
-func (c *Client) knock(ctx context.Context, r election.Request) error {
-	knock := bind(sqlKnock, r.Lease, r.Election, r.Token)
-	_, err := c.call(ctx, request{kind: write, vital: true, statements: fixed(knock)})
+func (c *Client) preempt(ctx context.Context, r election.Request) error {
+	preempt := bind(sqlPreempt, r.Lease, r.Election, r.Token)
+	_, err := c.call(ctx, request{kind: write, vital: true, statements: fixed(preempt)})
 	c.polls.wrote(r.Election)
 	return err
 }

@@ -25,7 +25,7 @@ type sender struct {
 	absence table.Absence
 	tidied  time.Time
 
-	patience   table.Patience
+	timeout    table.Timeout
 	precedence table.Precedence
 	extras     table.Extras
 	passed     *attempt // has waited, and is too large to go with a renewal that can have a turn of its own; or nil
@@ -37,7 +37,7 @@ func newSender(c *Client) *sender {
 	ttl := table.Time(c.cfg.TTL)
 	return &sender{
 		Client: c, db: postgres.OpenTable(c.cfg.Database, theTable, c.cfg.Platform),
-		absence: table.Absence{TTL: ttl}, patience: table.Patience{TTL: ttl}, precedence: table.Precedence{TTL: ttl},
+		absence: table.Absence{TTL: ttl}, timeout: table.Timeout{TTL: ttl}, precedence: table.Precedence{TTL: ttl},
 		extras: table.Extras{TTL: ttl},
 	}
 }
@@ -275,7 +275,7 @@ func (s *sender) surround(a *attempt) []string {
 
 // send runs a transaction, and learns how long one takes.
 func (s *sender) send(k kind, statements []string) ([]postgres.Rows, *postgres.Failure) {
-	login, silence := s.patience.Limits(k)
+	login, silence := s.timeout.Limits(k)
 	script := postgres.Script{
 		Statements: statements, Snapshot: k == read, LockWait: min(s.cfg.TTL/10, lockWaitMax),
 		Login: cmp.Or(s.cfg.Timeout, time.Duration(login)), Silence: cmp.Or(s.cfg.Timeout, time.Duration(silence)),
@@ -290,14 +290,14 @@ func (s *sender) send(k kind, statements []string) ([]postgres.Rows, *postgres.F
 	ctx, done := s.begin(s.ctx)
 	defer done()
 	rows, failure := s.db.Run(ctx, script)
-	s.patience.Ended(k, s.now()-began, failure == nil)
+	s.timeout.Ended(k, s.now()-began, failure == nil)
 	return rows, failure
 }
 
 // begin returns the context of an attempt. It ends if the attempt is overdue, and Hurry has been called.
 func (s *sender) begin(parent context.Context) (_ context.Context, done func()) {
 	ctx, cancel := context.WithCancelCause(parent)
-	overdue := time.AfterFunc(time.Duration(s.patience.Overdue()), func() {
+	overdue := time.AfterFunc(time.Duration(s.timeout.Overdue()), func() {
 		select {
 		case <-s.hurry:
 			cancel(errOverdue)
@@ -310,7 +310,7 @@ func (s *sender) begin(parent context.Context) (_ context.Context, done func()) 
 // beginExtra is begin for the requests of table.Extras. If one is slow, no further one follows it.
 func (s *sender) beginExtra() (_ context.Context, done func()) {
 	began := s.now()
-	_, silence := s.patience.Limits(read)
+	_, silence := s.timeout.Limits(read)
 	limited, cancel := context.WithTimeout(s.ctx, time.Duration(silence))
 	ctx, end := s.begin(limited)
 	return ctx, func() {

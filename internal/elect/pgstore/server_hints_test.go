@@ -149,7 +149,7 @@ func TestHint_ReachesAnIdleConnection(t *testing.T) {
 // until waits for a condition.
 func (s server) until(holds func() bool) {
 	s.t.Helper()
-	for late := time.After(child.Patience); !holds(); {
+	for late := time.After(child.Timeout); !holds(); {
 		select {
 		case <-time.After(time.Millisecond):
 		case <-late:

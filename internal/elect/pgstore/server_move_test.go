@@ -9,7 +9,7 @@ import (
 )
 
 // Goal: the row of a former witness is believed only as a candidate has written it, and is taken only at the version
-// that was outwaited. Method: a restore writes the same text again, but in another transaction.
+// that was waited out. Method: a restore writes the same text again, but in another transaction.
 func TestWitness_IsTakenOnlyAsItWasRead(t *testing.T) {
 	s := newServer(t)
 	s.sql(`create table veche_witness (name text primary key, record jsonb, written_by bigint, written_on text);

@@ -85,7 +85,7 @@ func (h *stall) play(want string, first func(), others ...func()) {
 }
 
 // Goal: a request that waits for more than a fifth of the TTL keeps its place in the queue of a pool.
-func TestRequest_OutwaitsABusyPool(t *testing.T) {
+func TestRequest_WaitsOutABusyPool(t *testing.T) {
 	h := newServer(t).stallFor(DefaultTTL/5 + time.Second/5)
 	h.play("get", h.get)
 }

@@ -67,7 +67,7 @@ func (s server) open(change ...func(*Config)) *user {
 	for _, f := range change {
 		f(&cfg)
 	}
-	ctx, cancel := context.WithTimeout(s.t.Context(), child.Patience)
+	ctx, cancel := context.WithTimeout(s.t.Context(), child.Timeout)
 	u.Client, u.ctx = Open(cfg), ctx
 	s.t.Cleanup(func() { cancel(); u.Close() })
 	return u

@@ -14,7 +14,7 @@ import "veche/internal/elect/postgres"
 //	change  the latest change of a queue or value: name, revision, dated; the empty name stands for all
 //	left    a lease that its steward has just given up in good order: lease, ttl, dated
 //	term    one of the history: name, lease as its token, value, dated; ended, revision, reason and rest of its end.
-//	        Its version is 1 if it is chronicle.Term.Dated
+//	        Its version is 1 if it is termhistory.Term.Dated
 //
 // Dates and TTLs are in microseconds.
 var theTable = postgres.Table{
@@ -121,8 +121,8 @@ const (
 	sqlHeirs = `select distinct lease, '' from (select distinct on (name) lease from veche where kind = 'key'
 		and name = any(array(select name from veche where kind = 'change' and revision = ` + revision + `))
 		order by name, token) k limit 64`
-	sqlRemove = `with changed as (delete from veche where ` + isKey + ` returning name, token)` + endTerms + noteChanges
-	sqlKnock  = `with changed as (update veche set version = version + 1 where ` + isKey + ` returning name)` + noteChanges
+	sqlRemove  = `with changed as (delete from veche where ` + isKey + ` returning name, token)` + endTerms + noteChanges
+	sqlPreempt = `with changed as (update veche set version = version + 1 where ` + isKey + ` returning name)` + noteChanges
 )
 
 // The statements of a poll. At rest, they have no rows, and sqlRead is left out.

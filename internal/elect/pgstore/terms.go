@@ -5,15 +5,15 @@ import (
 	"context"
 	"time"
 
-	"veche/internal/rules/chronicle"
 	"veche/internal/rules/election"
 	"veche/internal/rules/table"
+	"veche/internal/rules/termhistory"
 )
 
-// The history of terms changes in the transactions that change the queues, by the rules of chronicle.Ledger.
+// The history of terms changes in the transactions that change the queues, by the rules of termhistory.Ledger.
 const (
 	// beginTerms, ofKeys and theOldest surround rows with a column "name", and a further condition on keys. One look-up
-	// for each name keeps the server from reading all keys. A value keeps more bytes than chronicle.Cut needs.
+	// for each name keeps the server from reading all keys. A value keeps more bytes than termhistory.Cut needs.
 	beginTerms = `insert into veche (kind, name, lease, value, dated)
 		select 'term', name, token, substr(value, 1, 128), ` + date + ` from `
 	ofKeys        = `, lateral (select token, value from veche where kind = 'key' and name = n.name`
@@ -36,7 +36,7 @@ const (
 	dateLostTerms = ` update veche set ended = renewed, version = 1 from gone where renewed is not null
 		and kind = 'term' and (name, lease) in (select name, token from veche where kind = 'key' and lease = $1)`
 
-	// sqlBoundTerms is chronicle.Bound.
+	// sqlBoundTerms is termhistory.Bound.
 	sqlBoundTerms = `with classed as (select ctid as id, name, revision, case when ended - dated >= $2 then 'long'
 			when convert_to(reason, 'UTF8') = any($1) then 'brief' else 'short' end as class
 			from veche where kind = 'term' and reason is not null),
@@ -45,7 +45,7 @@ const (
 		delete from veche
 		where ctid = any(array(select id from ranked where excess or rank > case class when 'brief' then $4 else $5 end))`
 
-	// sqlTerms takes a chronicle.Query. For a term without an end, the last two columns are about its lease.
+	// sqlTerms takes a termhistory.Query. For a term without an end, the last two columns are about its lease.
 	sqlTerms = `select encode(name, 'hex'), encode(value, 'hex'), lease, dated, ended, reason, encode(rest, 'hex'),
 		revision, version, expires, renewed
 		from veche t left join lateral (select dated + ttl as expires, ` + ownRenewal + ` as renewed from veche
@@ -55,7 +55,7 @@ const (
 		order by lease desc limit case when $2 > 0 then $3 end`
 )
 
-// These details are all that the database can know, since it sees only renewals. Each fits into chronicle.TextMax.
+// These details are all that the database can know, since it sees only renewals. Each fits into termhistory.TextMax.
 const (
 	lostDetail = "its lease expired: its container was killed, or its machine was lost or frozen"
 	// inheritedDetail blames no machine, since a restore brings back the leases of masters that have long stopped.
@@ -80,42 +80,42 @@ func (c *Client) endingOf(r election.Request, now election.Time) (e ending) {
 
 // bindKey binds a statement on the key or the lease of a request, which may have endTerms.
 func bindKey(sql string, r election.Request, e ending) statement {
-	reason := text(cmp.Or(r.Reason, string(chronicle.Unknown)))
-	return bind(sql, r.Lease, r.Election, r.Token, reason, chronicle.OneLine(r.Detail), e.date, e.silent, e.ago)
+	reason := text(cmp.Or(r.Reason, string(termhistory.Unknown)))
+	return bind(sql, r.Lease, r.Election, r.Token, reason, termhistory.OneLine(r.Detail), e.date, e.silent, e.ago)
 }
 
 // dropLost returns the statement that deletes the keys of an expired lease. Hours may have passed without a candidate.
 func dropLost(l table.Lease, place string) statement {
-	r := election.Request{Lease: l.ID, Reason: string(chronicle.Lost), Detail: lostDetail}
+	r := election.Request{Lease: l.ID, Reason: string(termhistory.Lost), Detail: lostDetail}
 	if l.TTL == 0 { // see sqlOrphans
-		r.Reason, r.Detail = string(chronicle.Deleted), ""
+		r.Reason, r.Detail = string(termhistory.Deleted), ""
 	} else if l.Place != place {
 		r.Detail = inheritedDetail
 	}
 	expired := l.Renewed + l.TTL
-	return bindKey(sqlDropKeys, r, ending{date: expired, silent: expired - l.TTL/chronicle.SilentParts})
+	return bindKey(sqlDropKeys, r, ending{date: expired, silent: expired - l.TTL/termhistory.SilentParts})
 }
 
 func boundTerms() statement {
 	var brief []string
-	for _, r := range chronicle.BriefReasons {
+	for _, r := range termhistory.BriefReasons {
 		brief = append(brief, string(r))
 	}
-	return bind(sqlBoundTerms, brief, chronicle.BriefMillis*1000,
-		chronicle.ElectionMax, chronicle.BriefMax, chronicle.EndedMax)
+	return bind(sqlBoundTerms, brief, termhistory.BriefMillis*1000,
+		termhistory.ElectionMax, termhistory.BriefMax, termhistory.EndedMax)
 }
 
 // Terms implements backend.Client.
-func (c *Client) Terms(ctx context.Context, q chronicle.Query) ([]chronicle.Term, error) {
+func (c *Client) Terms(ctx context.Context, q termhistory.Query) ([]termhistory.Term, error) {
 	terms, _, err := c.TermsAndTTL(ctx, q, 0)
 	return terms, err
 }
 
 // TermsAndTTL implements backend.Client.
 func (c *Client) TermsAndTTL(
-	ctx context.Context, q chronicle.Query, lease int64,
-) (terms []chronicle.Term, _ time.Duration, _ error) {
-	statements := fixed(bind(sqlLeaseTTL, lease), bind(sqlTerms, q.Election, q.Before, chronicle.BeforeMax))
+	ctx context.Context, q termhistory.Query, lease int64,
+) (terms []termhistory.Term, _ time.Duration, _ error) {
+	statements := fixed(bind(sqlLeaseTTL, lease), bind(sqlTerms, q.Election, q.Before, termhistory.BeforeMax))
 	a, err := c.call(ctx, request{kind: read, bulky: q.Before == 0, statements: statements})
 	if err != nil {
 		return nil, 0, err
@@ -126,18 +126,18 @@ func (c *Client) TermsAndTTL(
 	return q.Select(terms), parseTTL(a.rows[0]), nil
 }
 
-func parseTerm(r row, now table.Header) chronicle.Term {
-	t := chronicle.Term{
-		Election: r.bytes(0), Master: chronicle.Cut(r.bytes(1)), Token: r.number(2), Ended: r.number(7),
-		Since: r.number(3) / 1000, Until: r.number(4) / 1000, Reason: chronicle.Reason(r[5]), Detail: r.bytes(6),
+func parseTerm(r row, now table.Header) termhistory.Term {
+	t := termhistory.Term{
+		Election: r.bytes(0), Master: termhistory.Cut(r.bytes(1)), Token: r.number(2), Ended: r.number(7),
+		Since: r.number(3) / 1000, Until: r.number(4) / 1000, Reason: termhistory.Reason(r[5]), Detail: r.bytes(6),
 		Dated: r.number(8) == 1,
 	}
 	switch expires, renewed := r.number(9), r.number(10); {
 	case t.Reason != "":
 	case expires == 0: // somebody has deleted rows
-		t.Reason, t.Ended = chronicle.Deleted, t.Token
+		t.Reason, t.Ended = termhistory.Deleted, t.Token
 	case table.Micros(expires) < now.Date: // no candidate is left to end it
-		t.Reason, t.Detail, t.Ended = chronicle.Lost, lostDetail, now.Revision+1
+		t.Reason, t.Detail, t.Ended = termhistory.Lost, lostDetail, now.Revision+1
 		t.Until, t.Dated = max(t.Since, cmp.Or(renewed, expires)/1000), renewed != 0
 	}
 	return t

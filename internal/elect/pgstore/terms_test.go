@@ -9,14 +9,14 @@ import (
 	"time"
 
 	"veche/internal/dev/testenv"
-	"veche/internal/rules/chronicle"
 	"veche/internal/rules/election"
 	"veche/internal/rules/table"
+	"veche/internal/rules/termhistory"
 )
 
-func (u *user) mustHaveTerms(want string) []chronicle.Term {
+func (u *user) mustHaveTerms(want string) []termhistory.Term {
 	u.t.Helper()
-	terms, err := u.Terms(u.ctx, chronicle.Query{})
+	terms, err := u.Terms(u.ctx, termhistory.Query{})
 	got := ""
 	for _, t := range terms {
 		got += fmt.Sprintf("%s:%s ", t.Election, t.Reason)
@@ -99,9 +99,9 @@ func TestTerms_EndWithTheirJobs(t *testing.T) {
 			s.sql("update veche set dated = dated - 3600000000 where kind = 'term'")
 			before := time.Now().Add(-ago).UnixMilli()
 			x.end(s, a, key.Request)
-			terms, err := b.Terms(b.ctx, chronicle.Query{})
+			terms, err := b.Terms(b.ctx, termhistory.Query{})
 			testenv.Check(t, err)
-			old, gap := terms[1], chronicle.Gaps(terms)[1]
+			old, gap := terms[1], termhistory.Gaps(terms)[1]
 			if old.Dated != x.dated || old.EndedEarlier() == x.dated || old.Until < before-1 ||
 				(gap >= ago.Milliseconds()-1) != x.dated {
 				t.Errorf("the job has ended at %d, and the terms are %+v", before, terms)
@@ -110,18 +110,18 @@ func TestTerms_EndWithTheirJobs(t *testing.T) {
 	}
 }
 
-// Goal: the table keeps the same terms as chronicle.Bound.
+// Goal: the table keeps the same terms as termhistory.Bound.
 func TestTerms_AreBounded(t *testing.T) {
 	s := newServer(t)
 	u := s.leased()
 	s.sql(`insert into veche (kind, name, lease, revision, dated, ended, reason)
 		select 'term', convert_to((n * (n % 3))::text, 'UTF8'), n, n, 1000, n % 7 * 15000000 + 1000,
 		case n % 2 when 0 then 'finished' else 'failed' end from generate_series(1, 6000) n`)
-	want, err := u.Terms(u.ctx, chronicle.Query{})
+	want, err := u.Terms(u.ctx, termhistory.Query{})
 	testenv.Check(t, err)
 	s.leased()
-	s.expect("select count(*) from veche where kind = 'term'", fmt.Sprint(2*chronicle.EndedMax+chronicle.BriefMax))
-	if got, _ := u.Terms(u.ctx, chronicle.Query{}); !slices.Equal(got, want) {
+	s.expect("select count(*) from veche where kind = 'term'", fmt.Sprint(2*termhistory.EndedMax+termhistory.BriefMax))
+	if got, _ := u.Terms(u.ctx, termhistory.Query{}); !slices.Equal(got, want) {
 		t.Error("the table has kept other terms")
 	}
 }

@@ -46,11 +46,11 @@ func (c heardConn) Read(b []byte) (int, error) {
 
 // untilSilence returns a context that ends once nothing has arrived for a time. So a large answer gets through a
 // slow line.
-func (c *Client) untilSilence(ctx context.Context, patience time.Duration) (_ context.Context, stop func()) {
+func (c *Client) untilSilence(ctx context.Context, timeout time.Duration) (_ context.Context, stop func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	go func() {
 		defer cancel(context.DeadlineExceeded)
-		for left := patience; left > 0; left = patience - time.Since(*c.heard.Load()) { // the login was heard
+		for left := timeout; left > 0; left = timeout - time.Since(*c.heard.Load()) { // the login was heard
 			select {
 			case <-time.After(left):
 			case <-ctx.Done():

@@ -122,7 +122,7 @@ func open(t *testing.T, url string) client {
 
 // run runs a script, and returns the first value of its last statement, if there is one.
 func (c client) run(ctx context.Context, statements ...string) (value string, err error) {
-	script := postgres.Script{Statements: statements, LockWait: c.lockWait, Login: child.Patience, Silence: child.Patience}
+	script := postgres.Script{Statements: statements, LockWait: c.lockWait, Login: child.Timeout, Silence: child.Timeout}
 	all, failure := c.Run(ctx, script)
 	if failure != nil {
 		return "", failure
@@ -192,7 +192,7 @@ func mustHaveCause(t *testing.T, err error, want postgres.Cause) {
 // until repeats an attempt until it reports that its situation has occurred, which a busy machine can prevent.
 func until(t *testing.T, situation string, attempt func() bool) {
 	t.Helper()
-	if !testenv.Await(child.Patience, time.Millisecond, attempt) {
+	if !testenv.Await(child.Timeout, time.Millisecond, attempt) {
 		t.Fatalf("it has not happened that %s", situation)
 	}
 }

@@ -10,8 +10,8 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/elect/backend"
-	"veche/internal/rules/chronicle"
 	"veche/internal/rules/election"
+	"veche/internal/rules/termhistory"
 	"veche/internal/sys/process"
 )
 
@@ -126,7 +126,7 @@ func terminates(sig syscall.Signal) bool {
 }
 
 func (c *command) frontDied() {
-	c.history.tell(c.Election, c.token, chronicle.Died, "veche elect was killed")
+	c.history.tell(c.Election, c.token, termhistory.Died, "veche elect was killed")
 	c.end(&cli.Error{Code: ExitLost})
 	c.killEarly("veche elect was killed", "stop veche elect with SIGTERM")
 }
@@ -140,7 +140,7 @@ func (c *command) signal(sig syscall.Signal) {
 		repeated := sig == syscall.SIGTERM && c.yields && !c.stopped
 		if c.stopped = c.stopped || sig == syscall.SIGTERM; ends {
 			c.leaving, c.excused = true, election.Never // a server closes its port first
-			c.history.tell(c.Election, c.token, chronicle.Stopped, "it was stopped by "+signalName(sig))
+			c.history.tell(c.Election, c.token, termhistory.Stopped, "it was stopped by "+signalName(sig))
 			c.retire()
 		}
 		if !ends {

@@ -11,8 +11,8 @@ import (
 
 	"veche/internal/daemon/cli"
 	"veche/internal/elect/backend"
-	"veche/internal/elect/further"
 	"veche/internal/elect/gate"
+	"veche/internal/elect/secondary"
 	"veche/internal/rules/election"
 	"veche/internal/service/lifelane"
 )
@@ -102,7 +102,7 @@ type Config struct {
 	// Store, if not nil, opens the table that holds the elections, which is used instead of Endpoints.
 	Store func() (client backend.Client, closeIt func())
 	// Process, if not nil, has Voter or Ephemeral called only once this process holds the peer port.
-	Process *further.Process
+	Process *secondary.Process
 
 	Deploy     *gate.Gate
 	TellDeploy bool // the application has asked for deploy lines

@@ -16,7 +16,7 @@ import (
 
 // connect opens the store, starts the voter or dials the endpoints, and keeps them until the loop has ended.
 func (l *loop) connect() {
-	patience := l.cfg.TTL / etcdclient.PatiencesInTTL
+	timeout := l.cfg.TTL / etcdclient.TimeoutsInTTL
 	connected := func(c backend.Client) { l.post(func() { l.client = c; l.job.connected() }) }
 	if l.cfg.Store != nil {
 		c, closeIt := l.cfg.Store()
@@ -31,17 +31,17 @@ func (l *loop) connect() {
 			l.failUnlessEnded(l.ctx, err)
 			return
 		} else if !first {
-			l.share(patience, connected)
+			l.share(timeout, connected)
 			return
 		}
 	}
 	if l.cfg.Ephemeral != nil {
-		l.failUnlessEnded(l.ctx, l.roam(patience, connected))
+		l.failUnlessEnded(l.ctx, l.roam(timeout, connected))
 		return
 	}
 	if l.cfg.Voter == nil {
 		id := election.Identity{Known: l.cfg.Known, Wait: election.Time(l.cfg.TTL), Listed: l.cfg.Listed}
-		c, err := etcdclient.Dial(l.ctx, l.cfg.Endpoints, id, patience, l.cfg.Log)
+		c, err := etcdclient.Dial(l.ctx, l.cfg.Endpoints, id, timeout, l.cfg.Log)
 		if err == nil {
 			defer c.Close()
 			if keys := secure.FromContext(l.ctx); keys != nil {
@@ -59,7 +59,7 @@ func (l *loop) connect() {
 		l.failUnlessEnded(l.ctx, voterError(err))
 		return
 	}
-	c := etcdclient.Over("this voter", conn, patience, l.cfg.Log)
+	c := etcdclient.Over("this voter", conn, timeout, l.cfg.Log)
 	defer c.Close()
 	l.servers = voter
 	l.returner, _ = voter.(Returner)
@@ -81,8 +81,8 @@ func (l *loop) keepVoter(voter Voter) {
 }
 
 // roam is connect for an ephemeral candidate.
-func (l *loop) roam(patience time.Duration, connected func(backend.Client)) error {
-	c, err := etcdclient.AmongVoters(l.ctx, patience, l.cfg.Log)
+func (l *loop) roam(timeout time.Duration, connected func(backend.Client)) error {
+	c, err := etcdclient.AmongVoters(l.ctx, timeout, l.cfg.Log)
 	if err != nil {
 		return err
 	}

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"veche/internal/rules/chronicle"
 	"veche/internal/rules/election"
+	"veche/internal/rules/termhistory"
 	"veche/internal/sys/cpulimit"
 )
 
@@ -23,7 +23,7 @@ type history struct {
 
 	asked election.Time // when the application asked last
 
-	death      chronicle.Note     // how the application has ended; zero while it lives
+	death      termhistory.Note   // how the application has ended; zero while it lives
 	released   map[string]release // by election, until the term's key is removed or its lease revoked
 	failure    failure            // the latest of this steward, until it sees a further term of that election
 	terms      int                // how many this steward has begun
@@ -57,8 +57,8 @@ type story struct {
 
 	token        int64 // of this steward's latest term
 	began, ended election.Time
-	ending       chronicle.Note // as the job has told it, and from the release on as the history gets it
-	successor    string         // when that term was released; "" if there was none
+	ending       termhistory.Note // as the job has told it, and from the release on as the history gets it
+	successor    string           // when that term was released; "" if there was none
 }
 
 // explanations are the reasons for the end of a term, for people.
@@ -267,7 +267,7 @@ func (h *history) standing(name string) string {
 
 // removed logs that the key of a released term is deleted, which elects the successor.
 func (h *history) removed(name string, token int64) {
-	if r := h.released[name]; r.token == token && r.why.Reason != chronicle.Deleted {
+	if r := h.released[name]; r.token == token && r.why.Reason != termhistory.Deleted {
 		delete(h.released, name)
 	}
 	if s := h.queues[name]; s != nil && s.token == token && s.successor != "" {

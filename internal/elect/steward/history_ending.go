@@ -7,43 +7,43 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"veche/internal/rules/chronicle"
 	"veche/internal/rules/election"
+	"veche/internal/rules/termhistory"
 )
 
 // endings are the reasons of the rules as the history has them. With Unknown, only the job can tell.
-var endings = map[election.Reason]chronicle.Note{
-	election.Resigned:  {Reason: chronicle.Unknown},
-	election.Withdrawn: {Reason: chronicle.Unknown},
-	election.Stopping:  {Reason: chronicle.Unknown},
-	election.Closed:    {Reason: chronicle.Unknown, Detail: explanations[election.Closed]},
-	election.Died:      {Reason: chronicle.Died, Detail: explanations[election.Died]},
-	election.Silent:    {Reason: chronicle.Stalled, Detail: "the application or its steward was paused for too long"},
-	election.Lapsed:    {Reason: chronicle.Stalled, Detail: "it could not renew its lease in time"},
-	election.Unfit:     {Reason: chronicle.Unfit},
-	election.Yielded:   {Reason: chronicle.Yielded},
-	election.Deleted:   {Reason: chronicle.Deleted},
+var endings = map[election.Reason]termhistory.Note{
+	election.Resigned:  {Reason: termhistory.Unknown},
+	election.Withdrawn: {Reason: termhistory.Unknown},
+	election.Stopping:  {Reason: termhistory.Unknown},
+	election.Closed:    {Reason: termhistory.Unknown, Detail: explanations[election.Closed]},
+	election.Died:      {Reason: termhistory.Died, Detail: explanations[election.Died]},
+	election.Silent:    {Reason: termhistory.Stalled, Detail: "the application or its steward was paused for too long"},
+	election.Lapsed:    {Reason: termhistory.Stalled, Detail: "it could not renew its lease in time"},
+	election.Unfit:     {Reason: termhistory.Unfit},
+	election.Yielded:   {Reason: termhistory.Yielded},
+	election.Deleted:   {Reason: termhistory.Deleted},
 }
 
 // A release is a term that is over, but whose key may still head its queue.
 type release struct {
 	token, lease int64
 	at, ended    election.Time // of the release, and of its job
-	why          chronicle.Note
+	why          termhistory.Note
 }
 
 // tell records why the job of a term ends. The first cause counts, so a job that is told to stop cannot fail.
-func (h *history) tell(name string, token int64, reason chronicle.Reason, detail string) {
+func (h *history) tell(name string, token int64, reason termhistory.Reason, detail string) {
 	if s := h.queues[name]; s != nil && s.token == token && s.ending.Reason == "" {
-		s.ending = chronicle.Note{Reason: reason, Detail: chronicle.OneLine(detail)}
+		s.ending = termhistory.Note{Reason: reason, Detail: termhistory.OneLine(detail)}
 	}
 }
 
 // settle decides why a released term has ended, and returns that for this steward's log.
 func (h *history) settle(n election.Notice, s *story) (why string) {
 	ruled := cmp.Or(n.RanOut, n.Why)
-	if endings[ruled].Reason == chronicle.Unknown && s.ending.Reason != "" {
-		why = chronicle.Term{Reason: s.ending.Reason, Detail: s.ending.Detail}.Why()
+	if endings[ruled].Reason == termhistory.Unknown && s.ending.Reason != "" {
+		why = termhistory.Term{Reason: s.ending.Reason, Detail: s.ending.Detail}.Why()
 	} else if h.death.Reason != "" && (ruled == election.Died || ruled == election.Withdrawn) {
 		s.ending, why = h.death, h.death.Detail
 	} else {
@@ -60,7 +60,7 @@ func (h *history) settle(n election.Notice, s *story) (why string) {
 
 // annotate adds to a request what the history of terms needs to know.
 func (h *history) annotate(r election.Request) election.Request {
-	s, why := cmp.Or(h.queues[r.Election], &story{}), chronicle.Note{Reason: chronicle.Declined}
+	s, why := cmp.Or(h.queues[r.Election], &story{}), termhistory.Note{Reason: termhistory.Declined}
 	switch {
 	case r.Kind == election.Revoke:
 		last := h.revoked(r.Lease)
@@ -90,17 +90,17 @@ func (h *history) revoked(lease int64) (last release) {
 }
 
 // commandEnding returns why a command has ended that the steward has not told to.
-func commandEnding(code int, status syscall.WaitStatus) (chronicle.Reason, string) {
+func commandEnding(code int, status syscall.WaitStatus) (termhistory.Reason, string) {
 	sig := syscall.Signal(code - 128)
 	switch { // a shell or a JVM turns a signal into an exit code
 	case sig == syscall.SIGTERM || sig == syscall.SIGINT:
-		return chronicle.Stopped, "it was stopped by " + signalName(sig)
+		return termhistory.Stopped, "it was stopped by " + signalName(sig)
 	case sig == syscall.SIGKILL || status.Signaled():
-		return chronicle.Died, "the command was killed by " + signalName(sig)
+		return termhistory.Died, "the command was killed by " + signalName(sig)
 	case code != 0:
-		return chronicle.Failed, fmt.Sprintf("the command ended with code %d", code)
+		return termhistory.Failed, fmt.Sprintf("the command ended with code %d", code)
 	}
-	return chronicle.Finished, "the command ended with code 0"
+	return termhistory.Finished, "the command ended with code 0"
 }
 
 func signalName(sig syscall.Signal) string { return cmp.Or(unix.SignalName(sig), sig.String()) }

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"veche/internal/elect/backend"
-	"veche/internal/rules/chronicle"
 	"veche/internal/rules/election"
+	"veche/internal/rules/termhistory"
 )
 
 const (
@@ -36,13 +36,13 @@ type takeOver struct {
 // A failure is the end of a term that was not planned.
 type failure struct {
 	election string
-	why      chronicle.Reason
+	why      termhistory.Reason
 }
 
 // elected logs a new term, and then how the one before has ended.
 func (h *history) elected(n election.Notice, s *story) {
 	own, ended, ending := s.token, s.ended, s.ending
-	s.token, s.began, s.member, s.ending = n.Token, h.now(), false, chronicle.Note{}
+	s.token, s.began, s.member, s.ending = n.Token, h.now(), false, termhistory.Note{}
 	h.note("elected", n.Election, "token", n.Token)
 	t := takeOver{election: n.Election, token: n.Token, previous: s.previous, ttl: h.lease.granted, first: h.terms == 0}
 	if t.previous.Lease == h.aheadLease && h.aheadTTL != 0 && h.aheadTTL != (t.ttl+time.Second-1).Truncate(time.Second) {
@@ -77,7 +77,7 @@ func (h *history) elected(n election.Notice, s *story) {
 // inquire has the loop log a take-over, once the service has said how the term before has ended.
 func (h *history) inquire(t takeOver) {
 	before, vacant := h.predecessor(t)
-	if before.Reason == chronicle.Deleted {
+	if before.Reason == termhistory.Deleted {
 		select {
 		case <-time.After(noteWait):
 			before, vacant = h.predecessor(t)
@@ -91,30 +91,30 @@ func (h *history) inquire(t takeOver) {
 
 // predecessor returns the term before a take-over, and for how long the election has had none since. Without a history,
 // it judges by the lease of that term. The term is zero if there was none.
-func (h *history) predecessor(t takeOver) (before chronicle.Term, vacant time.Duration) {
+func (h *history) predecessor(t takeOver) (before termhistory.Term, vacant time.Duration) {
 	defer h.lookups.take()()
-	q := chronicle.Query{Election: t.election, Before: t.token + 1}
+	q := termhistory.Query{Election: t.election, Before: t.token + 1}
 	terms, ttl, err := h.client.TermsAndTTL(h.ctx, q, t.previous.Lease)
 	if err != nil && !errors.Is(err, backend.ErrNoHistory) {
 		return before, 0 // a refusal costs only a line of the log
 	}
 	if len(terms) > 0 && terms[0].Token == t.token {
-		if before, found := chronicle.Predecessor(terms[1:], t.previous.Token); found {
+		if before, found := termhistory.Predecessor(terms[1:], t.previous.Token); found {
 			return before, time.Duration(terms[0].Since-cmp.Or(before.Until, terms[0].Since)) * time.Millisecond
 		}
 	}
 	switch before.Master = t.previous.Value; {
 	case t.previous.Token == 0:
 	case ttl > 0:
-		before.Reason, before.Detail = chronicle.Unknown, "it released the term, or left before it began one; see its log"
+		before.Reason, before.Detail = termhistory.Unknown, "it released the term, or left before it began one; see its log"
 	default:
-		before.Reason, before.Detail = chronicle.Lost, "its lease expired or was revoked"
+		before.Reason, before.Detail = termhistory.Lost, "its lease expired or was revoked"
 	}
 	return before, 0
 }
 
 // tookOver counts and logs a take-over. One that was not planned is a warning, which every logger shows by default.
-func (h *history) tookOver(t takeOver, before chronicle.Term) {
+func (h *history) tookOver(t takeOver, before termhistory.Term) {
 	level, failed := h.lasting.level(t.election), before.Reason.Unplanned()
 	if !t.counted && !h.lasting.tookOver(t.election, before.Reason, t.first) && h.cfg.QuietLocks {
 		failed = false
@@ -131,11 +131,11 @@ func (h *history) tookOver(t takeOver, before chronicle.Term) {
 }
 
 // vacancy returns for how long the job may not have run. Nobody knows when in its last TTL a silent master has failed.
-func (h *history) vacancy(t takeOver, before chronicle.Term) string {
+func (h *history) vacancy(t takeOver, before termhistory.Term) string {
 	switch limit := "up to " + (t.ttl + t.gap).Round(time.Millisecond).String(); {
-	case before.Reason == chronicle.Lost && before.Dated: // by its last renewal
+	case before.Reason == termhistory.Lost && before.Dated: // by its last renewal
 		return "up to " + t.gap.Round(time.Millisecond).String()
-	case before.Dated, before.Reason != chronicle.Lost && before.Reason != chronicle.Stalled:
+	case before.Dated, before.Reason != termhistory.Lost && before.Reason != termhistory.Stalled:
 		return "at least " + inASCII(t.gap)
 	case t.outage:
 		return "unknown, since this candidate has lost its lease too"

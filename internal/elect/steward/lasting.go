@@ -5,8 +5,8 @@ import (
 	"log/slog"
 	"time"
 
-	"veche/internal/rules/chronicle"
 	"veche/internal/rules/election"
+	"veche/internal/rules/termhistory"
 )
 
 const (
@@ -40,7 +40,7 @@ type stay struct {
 	lasts       bool
 	declared    bool   // by the application, or by being that of a command
 	set         string // empty unless the election is that of a key in a set
-	ending      chronicle.Reason
+	ending      termhistory.Reason
 	failures    failures
 }
 
@@ -144,7 +144,7 @@ func (l *lasting) repeatsOverdue(name string) bool {
 }
 
 // ended records why a term of this candidate has ended.
-func (l *lasting) ended(name string, why chronicle.Reason) {
+func (l *lasting) ended(name string, why termhistory.Reason) {
 	if s := l.stays[name]; s != nil {
 		s.ending = why
 	}
@@ -152,20 +152,20 @@ func (l *lasting) ended(name string, why chronicle.Reason) {
 
 // finished reports whether the candidate has left because its work is done, or has given up waiting for a lock.
 func (l *lasting) finished(s *stay) bool {
-	done := s.ending == chronicle.Finished || (!s.declared && cmp.Or(s.ending, chronicle.Declined) == chronicle.Declined)
+	done := s.ending == termhistory.Finished || (!s.declared && cmp.Or(s.ending, termhistory.Declined) == termhistory.Declined)
 	return done && s.left != 0 && l.now() >= s.left+finishedAfter
 }
 
 // tookOver counts a take-over, and reports whether it follows the failure of a master. first says that it is this
 // steward's first term. One failure of a process ends many terms, so a set and the other elections count one in a TTL.
-func (l *lasting) tookOver(name string, why chronicle.Reason, first bool) (failed bool) {
+func (l *lasting) tookOver(name string, why termhistory.Reason, first bool) (failed bool) {
 	l.cfg.Metrics.tookOver(why)
 	s, now := l.lasts(name), l.now()
 	together := now - election.Time(l.cfg.TTL)
 	switch {
 	case !why.Unplanned():
 		return false
-	case s == nil && why == chronicle.Failed && !first: // an exception under a lock, unless the process has restarted
+	case s == nil && why == termhistory.Failed && !first: // an exception under a lock, unless the process has restarted
 		return false
 	case s == nil:
 		if !l.others.since(together) {

@@ -41,20 +41,20 @@ type loop struct {
 	hasty    atomic.Bool               // a last voter is to wait for no successor, and none for a slow store
 	returner Returner                  // the voter that this process has started first, or nil; set before client
 
-	client    backend.Client        // nil until the job is connected
-	candidate Candidate             // nil unless an ephemeral one runs in this process
-	readiness func() (bool, string) // of that candidate, or of one in another process; may be nil
-	servers   lifelane.Servers      // set before client
-	leader    Leader                // nil unless this process may vote
-	aside     election.Aside
-	lease     leaseRequests
-	pace      election.Pace
-	removes   slots
-	lookups   slots
-	knocks    slots
-	watches   map[backend.Subject]*watch
-	history   *history
-	lasting   *lasting
+	client          backend.Client        // nil until the job is connected
+	candidate       Candidate             // nil unless an ephemeral one runs in this process
+	readiness       func() (bool, string) // of that candidate, or of one in another process; may be nil
+	servers         lifelane.Servers      // set before client
+	leader          Leader                // nil unless this process may vote
+	transfer        election.Transfer
+	lease           leaseRequests
+	pace            election.Pace
+	removes         slots
+	lookups         slots
+	preemptRequests slots
+	watches         map[backend.Subject]*watch
+	history         *history
+	lasting         *lasting
 
 	fit     bool          // by the health check
 	broken  bool          // the command has failed at every start so far
@@ -76,7 +76,7 @@ func newLoop(cfg Config, cmd *Command) *loop {
 	l := &loop{
 		cfg: cfg, rules: election.NewSteward(election.Time(cfg.Clock()), cfg.rules(cmd)), inbox: make(chan func(), inboxMax),
 		pace: election.Pace{TTL: election.Time(cfg.TTL)}, removes: make(slots, 4*requestsMax), lookups: make(slots, requestsMax),
-		knocks: make(slots, requestsMax), watches: map[backend.Subject]*watch{},
+		preemptRequests: make(slots, requestsMax), watches: map[backend.Subject]*watch{},
 	}
 	l.history = &history{loop: l, queues: map[string]*story{}, released: map[string]release{}}
 	l.lasting = &lasting{loop: l, stays: map[string]*stay{}, sets: map[string]*failures{}}
@@ -163,7 +163,7 @@ func (l *loop) step() (wake election.Time) {
 		for _, n := range out.Notices {
 			l.job.notice(n)
 			l.history.notice(n)
-			l.aside.Notice(now, n)
+			l.transfer.Notice(now, n)
 			switch queue := (backend.Subject{Name: n.Election, Queue: true}); n.Kind {
 			case election.Watch:
 				l.watch(queue, forRules)
@@ -180,7 +180,7 @@ func (l *loop) step() (wake election.Time) {
 		}
 		l.enter()
 		l.job.stepped()
-		l.stepAside(now)
+		l.transferLeadership(now)
 		wake = out.Wake
 	}
 	l.cfg.Metrics.queued.Set(float64(l.rules.Queued()))

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/net/netutil"
 
 	"veche/internal/daemon/cli"
-	"veche/internal/rules/chronicle"
 	"veche/internal/rules/election"
+	"veche/internal/rules/termhistory"
 )
 
 // scrapersMax is how many connections --listen-metrics serves at once, and scrapeMax how long each may be silent.
@@ -67,7 +67,7 @@ func NewMetrics(ttl time.Duration) *Metrics {
 	for why := range explanations { // or Prometheus would miss the first increase
 		m.ended.WithLabelValues(string(why))
 	}
-	for _, why := range chronicle.Reasons() {
+	for _, why := range termhistory.Reasons() {
 		m.takeOvers.WithLabelValues(string(why))
 	}
 	m.MustRegister(m.terms, m.ended, m.margins, setting, &m.witness, &m.lasting, m.queued, m.takeOvers, m.unplanned)
@@ -90,9 +90,9 @@ func (m *Metrics) notice(n election.Notice) {
 }
 
 // tookOver counts a take-over. The old master may not live to count its own end.
-func (m *Metrics) tookOver(why chronicle.Reason) {
-	if !slices.Contains(chronicle.Reasons(), why) { // any client can write a record
-		why = chronicle.Unknown
+func (m *Metrics) tookOver(why termhistory.Reason) {
+	if !slices.Contains(termhistory.Reasons(), why) { // any client can write a record
+		why = termhistory.Unknown
 	}
 	m.takeOvers.WithLabelValues(string(why)).Inc()
 }

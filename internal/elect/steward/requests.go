@@ -38,8 +38,8 @@ func (l *loop) send(r election.Request) {
 	case election.Enter:
 		l.lease.entrance.waiting = append(l.lease.entrance.waiting, r)
 		return
-	case election.Knock:
-		go l.knock(ctx, r)
+	case election.Preempt:
+		go l.preempt(ctx, r)
 		return
 	case election.Revoke:
 		ctx, linger = l.ctx, time.Duration(l.history.handedOver-l.now())+lingerTime
@@ -63,13 +63,13 @@ func (l *loop) send(r election.Request) {
 	}()
 }
 
-// knock is send for a request that may fail, as it does while the store is full.
-func (l *loop) knock(ctx context.Context, r election.Request) {
-	defer l.knocks.take()()
+// preempt is send for a request that may fail, as it does while the store is full.
+func (l *loop) preempt(ctx context.Context, r election.Request) {
+	defer l.preemptRequests.take()()
 	ctx, cancel := context.WithTimeout(ctx, l.cfg.TTL/2)
 	defer cancel()
 	if _, err := l.client.Do(ctx, r, l.cfg.TTL, l.now); err != nil {
-		l.cfg.Log.Debug("a knock has failed", "election", r.Election, "err", err)
+		l.cfg.Log.Debug("a request to preempt has failed", "election", r.Election, "err", err)
 	}
 	l.post(func() { l.rules.Answered(l.now(), election.Answer{Request: r}) })
 }

@@ -6,8 +6,8 @@ import (
 	"os"
 	"syscall"
 
-	"veche/internal/rules/chronicle"
 	"veche/internal/rules/election"
+	"veche/internal/rules/termhistory"
 	"veche/internal/sys/process"
 )
 
@@ -85,7 +85,7 @@ func (s *stdio) explainEnd(text string, t termID) {
 
 // deathOf returns why the terms of an application end that has not released them. In most languages, that is what
 // a SIGTERM does without a handler.
-func deathOf(status syscall.WaitStatus, known bool) chronicle.Note {
+func deathOf(status syscall.WaitStatus, known bool) termhistory.Note {
 	how, sig := endings[election.Died], status.Signal()
 	if status.Exited() {
 		sig = syscall.Signal(status.ExitStatus() - 128) // a shell or a JVM turns a signal into an exit code
@@ -93,11 +93,11 @@ func deathOf(status syscall.WaitStatus, known bool) chronicle.Note {
 	switch {
 	case !known:
 	case sig == syscall.SIGTERM || sig == syscall.SIGINT:
-		how.Reason, how.Detail = chronicle.Stopped, "it was stopped by "+signalName(sig)
+		how.Reason, how.Detail = termhistory.Stopped, "it was stopped by "+signalName(sig)
 	case status.Signaled():
 		how.Detail += " of " + signalName(sig)
 	case status.ExitStatus() == 0:
-		how.Reason, how.Detail = chronicle.Stopped, "the application exited with code 0"
+		how.Reason, how.Detail = termhistory.Stopped, "the application exited with code 0"
 	default:
 		how.Detail += fmt.Sprint(" with code ", status.ExitStatus())
 	}
@@ -105,7 +105,7 @@ func deathOf(status syscall.WaitStatus, known bool) chronicle.Note {
 }
 
 // noteDeath ends all terms, once it is known which of them the application has released itself.
-func (s *stdio) noteDeath(how chronicle.Note) {
+func (s *stdio) noteDeath(how termhistory.Note) {
 	s.cfg.LogLines.abandon()
 	if s.started == nil {
 		s.applicationDied(how)
@@ -114,7 +114,7 @@ func (s *stdio) noteDeath(how chronicle.Note) {
 	s.catchUp(s.cfg.Grace, func() { s.applicationDied(how) })
 }
 
-func (s *stdio) applicationDied(how chronicle.Note) {
+func (s *stdio) applicationDied(how termhistory.Note) {
 	s.history.death = how
 	for job := range s.rules.Jobs(s.now()) {
 		if t := (termID{job.Election, job.Token}); job.Overdue && s.killOverdue { // it may have ended itself

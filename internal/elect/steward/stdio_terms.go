@@ -4,13 +4,13 @@ import (
 	"context"
 	"strconv"
 
-	"veche/internal/rules/chronicle"
+	"veche/internal/rules/termhistory"
 )
 
 // noteReason records the reason in a line done. Any other word is ignored, since the term must be released anyway.
 func (s *stdio) noteReason(m message) {
-	switch reason := chronicle.Reason(m.reason); reason {
-	case chronicle.Stopped, chronicle.Finished, chronicle.Failed, chronicle.Declined:
+	switch reason := termhistory.Reason(m.reason); reason {
+	case termhistory.Stopped, termhistory.Finished, termhistory.Failed, termhistory.Declined:
 		s.history.tell(m.election, m.token, reason, m.detail)
 	}
 }
@@ -18,7 +18,7 @@ func (s *stdio) noteReason(m message) {
 // tellTerms carries out the line history.
 func (s *stdio) tellTerms(m message) error {
 	return s.answerLater(func(ctx context.Context) []string {
-		terms, err := s.client.Terms(ctx, chronicle.Query{Election: m.election})
+		terms, err := s.client.Terms(ctx, termhistory.Query{Election: m.election})
 		if isRefusal(err) {
 			return []string{"error", err.Error(), "history", m.n}
 		} else if err != nil {

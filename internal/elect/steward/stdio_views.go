@@ -32,7 +32,7 @@ func (s *stdio) observe(subject backend.Subject) {
 				if ctx.Err() != nil {
 					return
 				}
-				if line := s.viewLine(subject, state, current); !subject.Queue || !bytes.Equal(line, v.line) { // a knock changes no member
+				if line := s.viewLine(subject, state, current); !subject.Queue || !bytes.Equal(line, v.line) { // a request to preempt changes no member
 					v.line = line
 					s.out.state(subject, line)
 				}

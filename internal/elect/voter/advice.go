@@ -59,7 +59,7 @@ func (c *setup) verdictText(v *voterlist.Verdict, outdated bool) string {
 			"is the right one, go on: restart %[1]s with the directories that belong to it, and do not wait until this voter "+
 			"is ready. If theirs are the right ones, restart this voter with the directory that belongs to them, or %[3]s",
 			names, list, c.moveText([]string{c.Name}))
-	case voterlist.Outwaiting:
+	case voterlist.WaitingOut:
 		return "half of the voters have lost their directories; a new cluster is founded once the longest TTL has passed"
 	case voterlist.NoNameShared:
 		return fmt.Sprintf("the list in %s names neither this node nor a member of its cluster, so the node does not "+

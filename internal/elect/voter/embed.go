@@ -40,7 +40,7 @@ func Embed(ctx context.Context, settings *config.Config, log *slog.Logger) (*Emb
 	settings.LogNotes(log)
 	cfg := newSetup(settings)
 	if log = Lower(log, isRoutine); cfg.isListed() {
-		log = Lower(log, func(r slog.Record) bool { return ofComeback(r) || cfg.isOutdone(r) })
+		log = Lower(log, func(r slog.Record) bool { return ofRejoin(r) || cfg.isOutdone(r) })
 	}
 	m, err := startMember(ctx, cfg, log)
 	if err != nil {

@@ -27,7 +27,7 @@ func (m *member) judgeDialers(ctx context.Context) {
 	for {
 		select {
 		case addr := <-m.listed.foreign:
-			nodes := m.askNodes(ctx, []string{addr}, comebackAskMax, func([]voterlist.Node) bool { return false })
+			nodes := m.askNodes(ctx, []string{addr}, rejoinAskMax, func([]voterlist.Node) bool { return false })
 			switch failing := time.Since(failedAt); {
 			case ctx.Err() != nil:
 			case len(nodes) > 0 && !nodes[0].Contests(m.ownNode()):

@@ -12,9 +12,9 @@ const (
 
 // Of a listed voter that takes its seat again.
 const (
-	comebackPause, comebackPauseMax      = 100 * time.Millisecond, time.Second // between two questions to the others
-	comebackAskMax, leaveAskMax          = 1500 * time.Millisecond, 500 * time.Millisecond
-	comebackWarnAfter, comebackWarnEvery = 5 * time.Second, time.Minute
+	rejoinPause, rejoinPauseMax      = 100 * time.Millisecond, time.Second // between two questions to the others
+	rejoinAskMax, leaveAskMax        = 1500 * time.Millisecond, 500 * time.Millisecond
+	rejoinWarnAfter, rejoinWarnEvery = 5 * time.Second, time.Minute
 )
 
 // Of a listed voter that follows its list.

@@ -12,7 +12,7 @@ import (
 	"veche/host"
 	"veche/internal/daemon/cli/view"
 	"veche/internal/daemon/server"
-	"veche/internal/rules/founding/comeback"
+	"veche/internal/rules/founding/rejoin"
 	"veche/internal/rules/founding/voterlist"
 	"veche/internal/service"
 	"veche/internal/service/api"
@@ -30,7 +30,7 @@ const fixedKey = ownPrefix + "fixed-voters"
 // so it asks no other node while all is settled.
 func (n *node) followList(ctx context.Context) {
 	m, log := n.m, planLog{m: n.m}
-	for pause, settled := comebackPause, false; ; pause = min(2*pause, duration(voterlist.ContactEvery)) {
+	for pause, settled := rejoinPause, false; ; pause = min(2*pause, duration(voterlist.ContactEvery)) {
 		changed := m.Host.Changed()
 		settled = settled && m.listed.plan.Load().Reason == voterlist.Agreed // unreadyNow also makes plans
 		if m.Host.Brief().Leader != 0 && m.confirmContact(ctx) && !settled {
@@ -51,7 +51,7 @@ func (n *node) followList(ctx context.Context) {
 		case <-time.After(pause):
 		case <-changed:
 		case <-m.reconfigured:
-			pause, settled = comebackPause, false
+			pause, settled = rejoinPause, false
 		case <-ctx.Done():
 			return
 		}
@@ -127,7 +127,7 @@ func (m *member) surveyCluster(ctx context.Context) (c *voterlist.Cluster, propo
 		nodes = append([]voterlist.Node{own}, nodes...)
 		at := slices.IndexFunc(nodes, leads)
 		return at >= 0 && !slices.ContainsFunc(nodes[at].Members, func(x voterlist.Member) bool {
-			heard := x.Silence != comeback.Never && x.Silence < millis(view.PeerHeardMax)
+			heard := x.Silence != rejoin.Never && x.Silence < millis(view.PeerHeardMax)
 			return heard && !slices.ContainsFunc(nodes, func(n voterlist.Node) bool { return n.ID == x.ID })
 		})
 	})
@@ -142,14 +142,14 @@ func (m *member) surveyCluster(ctx context.Context) (c *voterlist.Cluster, propo
 	}, at == 0 || nodes[at].Kind != voterlist.Listed
 }
 
-// timeSilences replaces each Silence that is comeback.Never by the time since this member first saw that value.
+// timeSilences replaces each Silence that is rejoin.Never by the time since this member first saw that value.
 func (m *member) timeSilences(members []voterlist.Member) []voterlist.Member {
 	m.listed.mu.Lock()
 	defer m.listed.mu.Unlock()
 	now, before := m.cfg.listed.now(), m.listed.unheard
 	m.listed.unheard = map[raft.NodeID]voterlist.Millis{}
 	for k := range members {
-		if x := &members[k]; x.Silence == comeback.Never {
+		if x := &members[k]; x.Silence == rejoin.Never {
 			m.listed.unheard[x.ID] = cmp.Or(before[x.ID], now)
 			x.Silence = now - m.listed.unheard[x.ID]
 		}

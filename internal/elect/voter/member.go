@@ -37,7 +37,7 @@ type member struct {
 	accession accession
 	listed    listedMember
 
-	tunnels    context.Context // its end closes those of further processes
+	tunnels    context.Context // its end closes those of secondary processes
 	endTunnels context.CancelFunc
 }
 

@@ -14,7 +14,7 @@ import (
 	"veche/internal/daemon/cli/view"
 	"veche/internal/daemon/datadir"
 	"veche/internal/daemon/server"
-	"veche/internal/rules/founding/comeback"
+	"veche/internal/rules/founding/rejoin"
 	"veche/internal/rules/founding/voterlist"
 	"veche/internal/service/api"
 	"veche/internal/sys/endpoint"
@@ -22,7 +22,7 @@ import (
 )
 
 // A listed voter whose directory is empty or outdated stops its member, and joins as a new one by the rules of
-// package comeback. It keeps its directory until a leader has taken it in, since that tells where the cluster is.
+// package rejoin. It keeps its directory until a leader has taken it in, since that tells where the cluster is.
 
 // admitted is the standing of a member whose disk counts, as its status has it.
 const admitted = "admitted"
@@ -33,14 +33,14 @@ func (s *search) next(ctx context.Context) (*daemon.Origin, error) {
 	m, c := s.m, s.m.cfg
 	own, status := m.ownNode(), m.Host.Status()
 	removed := errors.Is(status.Err, host.ErrRemoved) && m.wasRemovedByOperator()
-	refused := daemon.Refuses(status.Err) || own.Stray()
+	refused := daemon.Refuses(status.Err) || own.HasForeignList()
 	blank := status.LastIndex == 0 && (refused || status.Cluster == raft.ClusterID{})
 	if blank {
 		if err := m.discardBlank(); err != nil {
 			return nil, err
 		}
 	}
-	resolving, cancel := context.WithTimeout(ctx, comebackAskMax)
+	resolving, cancel := context.WithTimeout(ctx, rejoinAskMax)
 	s.seat.Refused, s.seat.Local = true, c.isLocal(resolving, c.PeerAddr(""))
 	cancel()
 	var standIn []io.Closer
@@ -49,7 +49,7 @@ func (s *search) next(ctx context.Context) (*daemon.Origin, error) {
 			_ = part.Close()
 		}
 	}()
-	for pause := comebackPause; ; pause, removed = min(2*pause, comebackPauseMax), false {
+	for pause := rejoinPause; ; pause, removed = min(2*pause, rejoinPauseMax), false {
 		switch verdict, step := s.ask(ctx); {
 		case removed && !s.hasSuccessor():
 			return nil, m.stayOut()
@@ -59,14 +59,14 @@ func (s *search) next(ctx context.Context) (*daemon.Origin, error) {
 			} else if o != nil {
 				return o, m.makeWay(verdict.Leader.Cluster, step.Old != 0)
 			}
-			pause = comebackPause
+			pause = rejoinPause
 		case verdict.Action == voterlist.Abandon:
 			return nil, m.makeWay("", false)
 		case verdict.Action == voterlist.Found:
 			m.unclaim()
 			return nil, nil
 		case slices.ContainsFunc(s.others, func(n voterlist.Node) bool { return n.Leads && n.Changing }):
-			pause = comebackPause
+			pause = rejoinPause
 		case blank, !refused:
 			return nil, nil // the leader is gone again, and a running member can answer the others
 		default:
@@ -94,21 +94,21 @@ func (s *search) hasSuccessor() bool {
 }
 
 // takeSeat carries out a step. It returns who this server is if that has given it a place.
-func (s *search) takeSeat(ctx context.Context, leader *voterlist.Node, step comeback.Step) (*daemon.Origin, error) {
+func (s *search) takeSeat(ctx context.Context, leader *voterlist.Node, step rejoin.Step) (*daemon.Origin, error) {
 	c := *s.m.cfg
 	c.AdvertisePeer = c.PeerAddr("")
 	change := server.MemberChange{Name: c.Name, Client: c.AdvertiseClient, Replaces: api.ID(step.Old)}
 	switch step.Action {
-	case comeback.Taken:
+	case rejoin.Taken:
 		return nil, cli.Failf("another server is the voter %s, and answers the leader; this one has an empty or outdated "+
 			"data directory %s. Give each machine a name of its own, or stop the other one. "+
 			"If that one is in another environment, leave it running. Then either the list in %s is wrong, or an earlier one "+
 			"has merged the two, which the other nodes of this environment report", c.Name, c.DataDir, c.PeersFlag())
-	case comeback.Clear:
+	case rejoin.Clear:
 		change = server.MemberChange{Kind: "remove", ID: api.ID(step.Learner)}
-	case comeback.Adopt:
+	case rejoin.Adopt:
 		change.Kind, change.ID = "update", api.ID(step.Learner)
-	case comeback.Add:
+	case rejoin.Add:
 		change.Kind, change.Peer = "add-learner", c.AdvertisePeer
 		change.ID = api.ID(voterlist.JoinerID(c.Name, datadir.Random64()))
 	default:
@@ -125,7 +125,7 @@ func (s *search) takeSeat(ctx context.Context, leader *voterlist.Node, step come
 	request := &server.ChangeRequest{Changes: []server.MemberChange{change}, Cluster: leader.Cluster}
 	report, err := server.Change(ctx, api.AtPeerPort(leader.Addr), request)
 	var o *daemon.Origin
-	if err == nil && step.Action != comeback.Clear {
+	if err == nil && step.Action != rejoin.Clear {
 		o, err = c.Joined(report, true, s.m.Log)
 	}
 	if err != nil && err.Error() != s.told {

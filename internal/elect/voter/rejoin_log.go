@@ -8,18 +8,18 @@ import (
 	"veche/host"
 )
 
-// comebackErrors matches the errors in the lines of ofComeback. A member that was replaced is known only by its id.
-var comebackErrors = regexp.MustCompile(strings.Join([]string{
+// rejoinErrors matches the errors in the lines of ofRejoin. A member that was replaced is known only by its id.
+var rejoinErrors = regexp.MustCompile(strings.Join([]string{
 	regexp.QuoteMeta(host.ErrOtherDisk.Error()), regexp.QuoteMeta(host.ErrRemoved.Error()),
 	regexp.QuoteMeta(host.ErrNotMember.Error()),
 	"expected while one (of the two )?replaces the other", "asked for member [0-9a-f]{12,16} at an address",
 }, "|"))
 
-// ofComeback reports whether a listed voter logs a line at each return of a voter. It says by itself what it does
+// ofRejoin reports whether a listed voter logs a line at each return of a voter. It says by itself what it does
 // then, and ends with an error if it cannot return.
-func ofComeback(r slog.Record) (is bool) {
+func ofRejoin(r slog.Record) (is bool) {
 	r.Attrs(func(a slog.Attr) bool {
-		is = a.Key == "err" && comebackErrors.MatchString(a.Value.String())
+		is = a.Key == "err" && rejoinErrors.MatchString(a.Value.String())
 		return !is
 	})
 	return is

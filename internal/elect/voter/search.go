@@ -7,7 +7,7 @@ import (
 
 	"veche/internal/daemon"
 	"veche/internal/rules/founding"
-	"veche/internal/rules/founding/comeback"
+	"veche/internal/rules/founding/rejoin"
 	"veche/internal/rules/founding/voterlist"
 	"veche/internal/sys/endpoint"
 	"veche/raft"
@@ -20,7 +20,7 @@ import (
 type search struct {
 	m      *member
 	first  bool // the member takes writes only after this survey, in which it may hear of larger tokens
-	seat   comeback.Voter
+	seat   rejoin.Voter
 	others []voterlist.Node // the latest answers
 
 	hindered  time.Time // when a founding was last out of the question
@@ -30,18 +30,18 @@ type search struct {
 }
 
 func newSearch(m *member) *search {
-	return &search{m: m, seat: comeback.Voter{Name: m.cfg.Name, TTL: millis(m.cfg.VoterTTL), ID: m.Self}}
+	return &search{m: m, seat: rejoin.Voter{Name: m.cfg.Name, TTL: millis(m.cfg.VoterTTL), ID: m.Self}}
 }
 
 // watch returns true once the running member is to make way for another one, and false when ctx ends.
 // It tells whether each look has shown a cluster that lacks this directory.
 func (s *search) watch(ctx context.Context, tell func(outdated bool)) bool {
 	m := s.m
-	if own := m.ownNode(); own.Stray() {
+	if own := m.ownNode(); own.HasForeignList() {
 		return true
 	}
 	s.first = true
-	for pause := comebackPause; ; pause = min(2*pause, comebackPauseMax) {
+	for pause := rejoinPause; ; pause = min(2*pause, rejoinPauseMax) {
 		changed, met, serves := m.Host.Changed(), m.listed.met, m.serves()
 		if serves {
 			tell(false)
@@ -62,7 +62,7 @@ func (s *search) watch(ctx context.Context, tell func(outdated bool)) bool {
 			case <-met:
 			case <-ctx.Done():
 			}
-			pause, met = comebackPauseMax, nil // an election needs no questions
+			pause, met = rejoinPauseMax, nil // an election needs no questions
 		}
 		if left := s.restLeft(); left > 0 {
 			pause = min(pause, left)
@@ -70,7 +70,7 @@ func (s *search) watch(ctx context.Context, tell func(outdated bool)) bool {
 		select {
 		case <-time.After(pause):
 		case <-met:
-			pause = comebackPause / 2
+			pause = rejoinPause / 2
 		case <-ctx.Done():
 			return false
 		}
@@ -91,7 +91,7 @@ func (s *search) look(ctx context.Context, tell func(outdated bool)) bool {
 		hears.CompareAndSwap(hearsFounders, hearsNothing)
 	}
 	switch own := m.ownNode(); {
-	case verdict.Action == voterlist.Join && step.Action == comeback.Stay:
+	case verdict.Action == voterlist.Join && step.Action == rejoin.Stay:
 		hears.Store(hearsAll)
 		tell(false)
 		s.awaitLeader(verdict.Leader, own.Led)
@@ -111,7 +111,7 @@ func (s *search) look(ctx context.Context, tell func(outdated bool)) bool {
 }
 
 // ask asks the other nodes, and returns what to do. The step goes with voterlist.Join.
-func (s *search) ask(ctx context.Context) (verdict voterlist.Verdict, step comeback.Step) {
+func (s *search) ask(ctx context.Context) (verdict voterlist.Verdict, step rejoin.Step) {
 	m, c := s.m, s.m.cfg
 	v := voterlist.Survey{Listed: c.listedAddrs(), Rested: s.restLeft() <= 0, Claimed: c.Claimed()}
 	s.survey(ctx, slices.Concat(v.Listed, c.listed.recentDialers(), addrsIn(m.ownNode())))
@@ -130,7 +130,7 @@ func (s *search) ask(ctx context.Context) (verdict voterlist.Verdict, step comeb
 	verdict = c.listed.seeker.Next(c.listed.now(), v)
 	if m.listed.verdict.Store(&verdict); verdict.Action != voterlist.Found {
 		s.hindered = time.Now()
-	} else if time.Since(s.hindered) > daemon.RestFar+comebackWarnAfter {
+	} else if time.Since(s.hindered) > daemon.RestFar+rejoinWarnAfter {
 		m.listed.verdict.Store(nil) // Raft knows whom the founding still waits for
 	}
 	if verdict.Action != voterlist.Join {
@@ -150,7 +150,7 @@ func (s *search) survey(ctx context.Context, addrs []string) {
 	}
 	most, enough := membersAskMax, led
 	if s.first {
-		s.first, most, enough = false, min(max(comebackAskMax, s.m.cfg.VoterTTL), most), nil
+		s.first, most, enough = false, min(max(rejoinAskMax, s.m.cfg.VoterTTL), most), nil
 	}
 	asked := []string{s.m.cfg.PeerAddr("")}
 	for s.others = nil; len(addrs) > 0 && len(asked) < askedMax && !led(s.others); {
@@ -170,10 +170,10 @@ func addrsIn(nodes ...voterlist.Node) (addrs []string) {
 	return addrs
 }
 
-func (s *search) reportOf(leader *voterlist.Node) *comeback.Report {
-	report := &comeback.Report{Cluster: leader.Cluster, Term: leader.Term, Election: leader.Election}
+func (s *search) reportOf(leader *voterlist.Node) *rejoin.Report {
+	report := &rejoin.Report{Cluster: leader.Cluster, Term: leader.Term, Election: leader.Election}
 	for _, x := range leader.Members {
-		report.Members = append(report.Members, comeback.Member{
+		report.Members = append(report.Members, rejoin.Member{
 			ID: x.ID, Name: x.Name, Learner: !x.Votes, Started: x.Started,
 			Here: endpoint.Overlap(x.Addr, s.m.cfg.PeerAddr("")), Silence: x.Silence,
 		})
@@ -210,12 +210,12 @@ func (s *search) explain(v voterlist.Verdict, own *voterlist.Node) {
 // awaitLeader is explain while the voter has only to be reached by its leader.
 func (s *search) awaitLeader(leader *voterlist.Node, reached bool) {
 	heard := slices.ContainsFunc(leader.Members, func(x voterlist.Member) bool {
-		return x.ID == s.m.Self && x.Silence != comeback.Never && x.Silence < voterlist.SilentAfter
+		return x.ID == s.m.Self && x.Silence != rejoin.Never && x.Silence < voterlist.SilentAfter
 	})
 	if reached || heard || s.unreached.IsZero() {
 		s.unreached = time.Now()
 	}
-	if time.Since(s.unreached) < comebackWarnAfter {
+	if time.Since(s.unreached) < rejoinWarnAfter {
 		s.advise("")
 	} else {
 		s.advise(s.m.cfg.unreachedText(leader))
@@ -228,9 +228,9 @@ func (s *search) advise(text string) {
 		s.m.cfg.listed.advised.Store(false)
 	}
 	if text != s.told {
-		s.told, s.warnAt = text, time.Now().Add(comebackWarnAfter)
+		s.told, s.warnAt = text, time.Now().Add(rejoinWarnAfter)
 	} else if text != "" && time.Now().After(s.warnAt) {
-		s.warnAt = time.Now().Add(comebackWarnEvery)
+		s.warnAt = time.Now().Add(rejoinWarnEvery)
 		s.m.cfg.listed.advised.Store(true)
 		s.m.Log.Error(text, "dir", s.m.cfg.DataDir)
 	}

@@ -14,11 +14,11 @@ import (
 	"veche/internal/rules/sharing"
 )
 
-// tunnelDrainMax is how long a voter that leaves waits for further processes. One that is paused never closes its
+// tunnelDrainMax is how long a voter that leaves waits for secondary processes. One that is paused never closes its
 // connection, and the others cannot renew their leases at a sole voter until its port is free.
 const tunnelDrainMax = 100 * time.Millisecond
 
-// PeerRoutes returns what the peer port of an embedded server has for the further processes of all candidates.
+// PeerRoutes returns what the peer port of an embedded server has for the secondary processes of all candidates.
 // An ephemeral candidate answers them itself.
 func (n *node) PeerRoutes() map[string]http.HandlerFunc {
 	m := n.m

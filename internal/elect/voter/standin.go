@@ -54,7 +54,7 @@ func (m *member) startStandIn() (open []io.Closer) {
 func (s *standIn) serveMember(_ context.Context, conn net.Conn, _ string) {
 	_ = conn.SetDeadline(time.Now().Add(requestMax)) // an error also appears in the next read
 	if r, err := http.ReadRequest(bufio.NewReader(conn)); err != nil || r.Method != http.MethodGet {
-		_, _ = io.Copy(io.Discard, conn) // a further process waits, as it does during a start
+		_, _ = io.Copy(io.Discard, conn) // a secondary process waits, as it does during a start
 		return
 	}
 	s.writeStatus(conn)

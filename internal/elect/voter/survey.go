@@ -10,7 +10,7 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/cli/view"
 	"veche/internal/daemon/server"
-	"veche/internal/rules/founding/comeback"
+	"veche/internal/rules/founding/rejoin"
 	"veche/internal/rules/founding/voterlist"
 	"veche/internal/service"
 	"veche/internal/service/api"
@@ -32,7 +32,7 @@ func (m *member) askNodes(
 	defer cancel()
 	limit := time.AfterFunc(most, cancel)
 	defer limit.Stop()
-	outer, dialMax := ctx, comebackAskMax
+	outer, dialMax := ctx, rejoinAskMax
 	if enough == nil {
 		dialMax = othersAskMax
 	}
@@ -117,10 +117,10 @@ func isMovable(addr string) bool {
 }
 
 // silenceIn returns for how long a leader has not heard a member. It is 0 for the leader itself.
-func silenceIn(leader *api.StatusReport, id api.ID) comeback.Millis {
+func silenceIn(leader *api.StatusReport, id api.ID) rejoin.Millis {
 	for _, p := range leader.Peers {
 		if p.ID == id {
-			return comeback.Millis(p.LastContactMS)
+			return rejoin.Millis(p.LastContactMS)
 		}
 	}
 	return 0
@@ -152,7 +152,7 @@ func (m *member) ownReport() *api.StatusReport {
 		r.Role, r.Confirmed = view.RoleLeader, s.Confirmed
 	}
 	for _, p := range s.Peers {
-		silence := comeback.Never
+		silence := rejoin.Never
 		if p.LastContact != 0 {
 			silence = millis(time.Duration(max(s.At-p.LastContact, 0)))
 		}

@@ -101,7 +101,7 @@ func (n *node) passKnownTokens(ctx context.Context) bool {
 			}
 		}
 		select {
-		case <-time.After(comebackPause):
+		case <-time.After(rejoinPause):
 		case <-ctx.Done():
 		}
 	}
@@ -146,7 +146,7 @@ func (n *node) watchTokens(ctx context.Context) {
 		select {
 		case <-opened:
 			opened = nil
-		case <-time.After(comebackPauseMax):
+		case <-time.After(rejoinPauseMax):
 		case <-ctx.Done():
 			ended = true
 		}

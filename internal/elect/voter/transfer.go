@@ -51,33 +51,33 @@ func (a *accession) read() (predecessor raft.NodeID, given bool) {
 	return a.predecessor, a.given
 }
 
-// Reign implements steward.Leader.
-func (e *Embedded) Reign() election.Reign { return e.member.Load().reign() }
+// Leadership implements steward.Leader.
+func (e *Embedded) Leadership() election.Leadership { return e.member.Load().leadership() }
 
 // HasLeader reports whether the voter knows a leader.
 func (e *Embedded) HasLeader() bool { return e.member.Load().Host.Brief().Leader != 0 }
 
-// StepAside implements steward.Leader.
-func (e *Embedded) StepAside(ctx context.Context, to uint64, ttl time.Duration) error {
-	return e.member.Load().stepAside(ctx, raft.NodeID(to), ttl)
+// TransferLeadership implements steward.Leader.
+func (e *Embedded) TransferLeadership(ctx context.Context, to uint64, ttl time.Duration) error {
+	return e.member.Load().transferLeadership(ctx, raft.NodeID(to), ttl)
 }
 
-// Reign implements steward.Leader.
-func (s *Seated) Reign() election.Reign { return s.m.reign() }
+// Leadership implements steward.Leader.
+func (s *Seated) Leadership() election.Leadership { return s.m.leadership() }
 
-// StepAside implements steward.Leader.
-func (s *Seated) StepAside(ctx context.Context, to uint64, ttl time.Duration) error {
-	return s.m.stepAside(ctx, raft.NodeID(to), ttl)
+// TransferLeadership implements steward.Leader.
+func (s *Seated) TransferLeadership(ctx context.Context, to uint64, ttl time.Duration) error {
+	return s.m.transferLeadership(ctx, raft.NodeID(to), ttl)
 }
 
-func (m *member) reign() election.Reign {
+func (m *member) leadership() election.Leadership {
 	if m.Host.Brief().Leader != m.Self {
-		return election.Reign{}
+		return election.Leadership{}
 	}
 	s := m.Host.Status()
 	predecessor, given := m.accession.read()
 	self, _ := s.Config.Member(m.Self)
-	r := election.Reign{
+	r := election.Leadership{
 		Term: uint64(s.Term), Config: uint64(s.ConfigIndex), Predecessor: uint64(predecessor),
 		Busy: s.Transferee != 0 || len(s.Config.Outgoing) > 0 || s.ConfigIndex > s.Commit || s.Verdict.Own.Cause != progress.None,
 	}
@@ -110,8 +110,8 @@ func silenceOf(s *host.Status, id raft.NodeID) raft.Duration {
 	return raft.Duration(s.At)
 }
 
-// stepAside transfers leadership if all disks pass a test quickly enough for ttl, and for the leases of other clients.
-func (m *member) stepAside(ctx context.Context, to raft.NodeID, ttl time.Duration) error {
+// transferLeadership transfers leadership if all disks pass a test quickly enough for ttl, and for the leases of other clients.
+func (m *member) transferLeadership(ctx context.Context, to raft.NodeID, ttl time.Duration) error {
 	s := m.Host.Status()
 	ctx, cancel := context.WithTimeout(ctx, max(daemon.HandOverMax, time.Duration(s.ElectionMax)))
 	defer cancel()

@@ -35,7 +35,7 @@ const (
 	// keepAlivesMax limits the renewals that one stream has under way.
 	keepAlivesMax = 256
 	// A renewal that needs the log holds up the later ones of its stream for overtakeAfter: longer than a commit, and a
-	// tenth of the shortest TTL. asideMax limits those that are overtaken, which take about 200 bytes each.
+	// tenth of the shortest TTL. transferMax limits those that are overtaken, which take about 200 bytes each.
 	overtakeAfter = 50 * time.Millisecond
 	asideMax      = 4096
 )

@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/metadata"
 
-	"veche/internal/rules/chronicle"
+	"veche/internal/rules/termhistory"
 	"veche/internal/service"
 	"veche/internal/state/store"
 )
@@ -16,17 +16,17 @@ import (
 // attachNotes puts what a steward's metadata says into its transaction. Malformed metadata is ignored, since the
 // history must fail no hand-over.
 func attachNotes(ctx context.Context, t *store.Txn) {
-	if marks := metadata.ValueFromIncomingContext(ctx, chronicle.EntersHeader); len(marks) > 0 {
-		chronicle.Note{Date: time.Now().UnixMilli()}.Attach(t, marks[0])
+	if marks := metadata.ValueFromIncomingContext(ctx, termhistory.EntersHeader); len(marks) > 0 {
+		termhistory.Note{Date: time.Now().UnixMilli()}.Attach(t, marks[0])
 	} else if why, ok := termEnding(ctx); ok {
 		why.Attach(t, "1")
 	}
 }
 
 // termEnding returns why a request ends a term, if it says so.
-func termEnding(ctx context.Context) (why chronicle.Note, ok bool) {
-	if texts := metadata.ValueFromIncomingContext(ctx, chronicle.EndsHeader); len(texts) > 0 {
-		why, ok = chronicle.ParseNote([]byte(texts[0]))
+func termEnding(ctx context.Context) (why termhistory.Note, ok bool) {
+	if texts := metadata.ValueFromIncomingContext(ctx, termhistory.EndsHeader); len(texts) > 0 {
+		why, ok = termhistory.ParseNote([]byte(texts[0]))
 		why = why.Received(time.Now().UnixMilli())
 	}
 	return why, ok && why.Reason != ""
@@ -34,11 +34,11 @@ func termEnding(ctx context.Context) (why chronicle.Note, ok bool) {
 
 // addTerms answers the query in the metadata of a LeaseTimeToLive, if there is one.
 func (s *Front) addTerms(ctx context.Context, res *pb.LeaseTimeToLiveResponse) error {
-	texts := metadata.ValueFromIncomingContext(ctx, chronicle.QueryHeader)
+	texts := metadata.ValueFromIncomingContext(ctx, termhistory.QueryHeader)
 	if len(texts) == 0 {
 		return nil
 	}
-	q, ok := chronicle.ParseQuery(texts[0])
+	q, ok := termhistory.ParseQuery(texts[0])
 	if !ok {
 		return nil
 	}
@@ -48,7 +48,7 @@ func (s *Front) addTerms(ctx context.Context, res *pb.LeaseTimeToLiveResponse) e
 		key, value := t.Record()
 		res.Keys = append(res.Keys, key, value)
 	}
-	_ = grpc.SetHeader(ctx, metadata.Pairs(chronicle.QueryHeader, "1")) // if this fails, the client has gone
+	_ = grpc.SetHeader(ctx, metadata.Pairs(termhistory.QueryHeader, "1")) // if this fails, the client has gone
 	return err
 }
 

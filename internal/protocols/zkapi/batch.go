@@ -43,7 +43,7 @@ func (c *conn) write(requests []zkwire.Request) (n int, err error) {
 	}
 	closes := requests[0].Op == zkwire.OpClose
 	c.out.closing.Store(closes)
-	command := &znode.Command{Verb: znode.Write, Holder: c.client.Holder, Time: time.Now().UnixMilli(), Who: c.client.Who, NoIPv6: c.refusesIPv6(requests[:n])}
+	command := &znode.Command{Verb: znode.Write, Owner: c.client.Owner, Time: time.Now().UnixMilli(), Who: c.client.Who, NoIPv6: c.refusesIPv6(requests[:n])}
 	b.Batch = c.hub.Expect(&c.client, command, requests[:n])
 	defer b.End()
 	if err = c.commit(command, requests[:n]); err == nil && !b.Answer(func(reply []byte) { c.queue(reply, closes) }, b.read) {
@@ -65,7 +65,7 @@ func (c *conn) commit(command *znode.Command, requests []zkwire.Request) error {
 	}
 	c.traffic.syncs.Add(syncs)
 	defer c.traffic.syncs.Add(-syncs)
-	ctx, cancel := c.patience(c.out.gate.Timeout)
+	ctx, cancel := c.timeout(c.out.gate.Timeout)
 	defer cancel()
 	began := time.Now()
 	_, err := c.cfg.Service.ChangeTree(ctx, command)

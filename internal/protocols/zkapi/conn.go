@@ -116,8 +116,8 @@ func (c *conn) handle(requests []zkwire.Request) bool {
 	return true
 }
 
-// patience returns the context of a request to the cluster. It ends before the client gives the connection up.
-func (c *conn) patience(timeout zkconn.Time) (context.Context, context.CancelFunc) {
+// timeout returns the context of a request to the cluster. It ends before the client gives the connection up.
+func (c *conn) timeout(timeout zkconn.Time) (context.Context, context.CancelFunc) {
 	return c.cfg.Service.Within(c.socket.Open, time.Duration(timeout/2))
 }
 
@@ -128,7 +128,7 @@ func (c *conn) answer(past *znode.Tree, q *zkwire.Request) error {
 	if q.Op == zkwire.OpSync && !c.synced {
 		c.traffic.syncs.Add(1)
 		defer c.traffic.syncs.Add(-1)
-		ctx, cancel := c.patience(c.out.gate.Timeout)
+		ctx, cancel := c.timeout(c.out.gate.Timeout)
 		defer cancel()
 		if err := c.cfg.Service.Read(ctx, false, func(*store.Store) error { return nil }); err != nil {
 			return err

@@ -46,7 +46,7 @@ func (c *conn) greet() bool {
 	} else if w.Bytes, ok = c.awaitLogin(hello, timeout); !ok {
 		return false
 	}
-	ctx, cancel := c.patience(zkconn.Time(timeout))
+	ctx, cancel := c.timeout(zkconn.Time(timeout))
 	defer cancel()
 	c.out.init(zkconn.NewGate(zkconn.Time(timeout), c.now()))
 	err := c.attach(ctx, command)
@@ -115,7 +115,7 @@ func (c *conn) attach(ctx context.Context, command *znode.Command) error {
 		outcome, err = c.cfg.Service.ChangeTree(ctx, command)
 	}
 	if err == nil {
-		c.client.Holder = znode.Holder{Session: command.Session, Attachment: outcome.Session.Attachment}
+		c.client.Owner = znode.Owner{Session: command.Session, Attachment: outcome.Session.Attachment}
 	}
 	return err
 }

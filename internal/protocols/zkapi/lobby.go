@@ -15,7 +15,7 @@ import (
 // Clients log in only after their hello is answered. So that a stranger cannot fill the log and the store with sessions, the answer names
 // a session that does not exist yet. Until then the connection has no more memory than one that has just come, and gives way to others.
 func (c *conn) awaitLogin(hello zkwire.Hello, timeout time.Duration) (reply []byte, ok bool) {
-	ctx, cancel := c.patience(zkconn.Time(timeout))
+	ctx, cancel := c.timeout(zkconn.Time(timeout))
 	defer cancel()
 	if err := c.cfg.Service.Read(ctx, false, func(*store.Store) error { return nil }); err != nil { // the client tries another member
 		c.explain(c.socket.From.Addr, err)

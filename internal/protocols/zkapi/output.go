@@ -102,7 +102,7 @@ func (c *conn) awaitRoom(size int) *listen.Charge {
 		return nil
 	}
 	c.send()
-	ctx, cancel := c.patience(c.out.gate.Timeout)
+	ctx, cancel := c.timeout(c.out.gate.Timeout)
 	defer cancel()
 	charge, ok := c.cfg.Memory.Large.Wait(ctx, int64(size))
 	if !ok {

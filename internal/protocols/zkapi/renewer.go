@@ -129,7 +129,7 @@ func (r *renewer) keep(ctx context.Context, conns []*conn) error {
 func standings(s *store.Store, conns []*conn) []zkconn.Standing {
 	all := make([]zkconn.Standing, len(conns))
 	for i, c := range conns {
-		all[i] = zkconn.StandingOf(s, c.client.Holder)
+		all[i] = zkconn.StandingOf(s, c.client.Owner)
 	}
 	return all
 }

@@ -46,7 +46,7 @@ var opNames = map[zkwire.Op]string{
 
 // enter makes the connection known if it still holds its session, and reports whether it does. The tree must not change meanwhile.
 func (c *conn) enter(t *znode.Tree) bool {
-	c.visit = &service.Visit{Holder: c.client.Holder, Address: c.remote(), Began: time.Now()}
+	c.visit = &service.Visit{Owner: c.client.Owner, Address: c.remote(), Began: time.Now()}
 	c.tally.counts = counts{received: 1, sent: 1, op: opHello, zxid: t.Zxid(), at: c.visit.Began}
 	holds := c.hub.Add(t, &c.client)
 	if holds {
@@ -57,10 +57,10 @@ func (c *conn) enter(t *znode.Tree) bool {
 
 // leave records the end of a connection that has entered.
 func (c *conn) leave() {
-	c.visit.Close(c.cutOffFor() > c.timeout()/10 || c.cfg.Service.WhileServing().Err() != nil)
+	c.visit.Close(c.cutOffFor() > c.sessionTimeout()/10 || c.cfg.Service.WhileServing().Err() != nil)
 }
 
-func (c *conn) timeout() time.Duration { return time.Duration(c.out.gate.Timeout) }
+func (c *conn) sessionTimeout() time.Duration { return time.Duration(c.out.gate.Timeout) }
 
 // remote returns the client's address in the form that agents parse.
 func (c *conn) remote() string {
@@ -123,7 +123,7 @@ func (c *conn) describe(brief bool) string {
 	if brief {
 		return line + ")"
 	}
-	line += fmt.Sprintf(",sid=%#x,lop=%s,est=%d,to=%d", uint64(c.visit.Session), cmp.Or(opNames[t.op], "NA"), c.visit.Began.UnixMilli(), c.timeout().Milliseconds())
+	line += fmt.Sprintf(",sid=%#x,lop=%s,est=%d,to=%d", uint64(c.visit.Session), cmp.Or(opNames[t.op], "NA"), c.visit.Began.UnixMilli(), c.sessionTimeout().Milliseconds())
 	if t.xid >= 0 {
 		line += fmt.Sprintf(",lcxid=%#x", t.xid)
 	}

@@ -77,7 +77,7 @@ func (h *Hub) Applying(t *znode.Tree, command []byte) {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if c := h.clients[writer.Session]; c != nil && c.Holder == writer && c.batch != nil {
+	if c := h.clients[writer.Session]; c != nil && c.Owner == writer && c.batch != nil {
 		if h.applying = c.batch; len(c.batch.requests) > len(c.batch.command.Requests) {
 			h.before = t.Clone()
 		}

@@ -17,12 +17,12 @@ type stream struct {
 	out zkwire.Writer
 }
 
-var stranger = znode.Holder{Session: 2, Attachment: 1}
+var stranger = znode.Owner{Session: 2, Attachment: 1}
 
 func newStream() *stream {
 	s := &stream{member: newMember()}
 	s.client.Outlet = s
-	s.tree.Attach(&znode.Command{Holder: stranger})
+	s.tree.Attach(&znode.Command{Owner: stranger})
 	s.tree.TakeOutcome()
 	return s
 }
@@ -36,8 +36,8 @@ func (s *stream) apply(c *znode.Command) {
 	s.Applied(s.tree.TakeOutcome())
 }
 
-func writeOf(h znode.Holder, requests ...zkwire.Request) *znode.Command {
-	return &znode.Command{Verb: znode.Write, Holder: h, Requests: requests}
+func writeOf(h znode.Owner, requests ...zkwire.Request) *znode.Command {
+	return &znode.Command{Verb: znode.Write, Owner: h, Requests: requests}
 }
 
 var (
@@ -107,7 +107,7 @@ func TestBatch_PlacesReadsAndEvents(t *testing.T) {
 // compareBatch answers requests as one batch, and lets a twin answer them one at a time. It calls disturb between
 // all steps, and returns what differs afterwards, or "".
 func (s *stream) compareBatch(twin *stream, requests []zkwire.Request, disturb func()) (differs string) {
-	command := writeOf(s.client.Holder)
+	command := writeOf(s.client.Owner)
 	b := s.Expect(&s.client, command, requests)
 	s.Applying(s.tree, store.EncodeTree(nil, command))
 	disturb()
@@ -140,7 +140,7 @@ func (s *stream) compareBatch(twin *stream, requests []zkwire.Request, disturb f
 // Goal: a batch whose command the store has refused is not answered with the outcome of the next command.
 func TestBatch_IsNotAnsweredByAnotherCommand(t *testing.T) {
 	s, set := newStream(), zkwire.Request{Op: zkwire.OpSet, Path: "/", Number: -1}
-	command := writeOf(s.client.Holder)
+	command := writeOf(s.client.Owner)
 	b := s.Expect(&s.client, command, []zkwire.Request{set})
 	s.Applying(s.tree, store.EncodeTree(nil, command))
 	s.apply(writeOf(stranger, set))
@@ -151,7 +151,7 @@ func TestBatch_IsNotAnsweredByAnotherCommand(t *testing.T) {
 
 func TestBatch_IsNotAnsweredAfterASnapshot(t *testing.T) {
 	s := newStream()
-	b := s.Expect(&s.client, writeOf(s.client.Holder), []zkwire.Request{{Op: zkwire.OpSync}, {Op: zkwire.OpSet, Path: "/"}})
+	b := s.Expect(&s.client, writeOf(s.client.Owner), []zkwire.Request{{Op: zkwire.OpSync}, {Op: zkwire.OpSet, Path: "/"}})
 	if s.Skipped(); b.Answer(nil, nil) || !s.detached {
 		t.Error("the connection goes on")
 	}
@@ -160,7 +160,7 @@ func TestBatch_IsNotAnsweredAfterASnapshot(t *testing.T) {
 func TestBatch_PaysForItsCloneWhileItWaits(t *testing.T) {
 	s, left := newStream(), int64(25_000)
 	set := zkwire.Request{Op: zkwire.OpSet, Path: "/", Number: -1, Data: make([]byte, 10_000)}
-	command := writeOf(s.client.Holder)
+	command := writeOf(s.client.Owner)
 	b := s.Expect(&s.client, command, []zkwire.Request{{Op: zkwire.OpSync}, set})
 	s.apply(command)
 	b.Wait(func(bytes int64) bool { left -= bytes; return left >= 0 })

@@ -81,7 +81,7 @@ const (
 
 // StandingOf returns the standing of a session. The attachment is checked on the state after a renewal, and is no part of
 // a note. A note from an earlier connection can thus lengthen the session once, but never opens that connection's gate.
-func StandingOf(s *store.Store, h znode.Holder) Standing {
+func StandingOf(s *store.Store, h znode.Owner) Standing {
 	switch status, _ := s.LeaseStatus(store.Lease(h.Session)); {
 	case !s.Tree().Holds(h):
 		return Gone

@@ -10,7 +10,7 @@ import (
 
 // A Client is a connection that holds a session.
 type Client struct {
-	znode.Holder
+	znode.Owner
 	Outlet
 	Who []zkwire.Identity // changed only by Hub.Identify
 
@@ -78,7 +78,7 @@ func NewHub(mu Locker) *Hub {
 func (h *Hub) Add(t *znode.Tree, c *Client) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	holds := t.Holds(c.Holder)
+	holds := t.Holds(c.Owner)
 	if holds {
 		h.clients[c.Session], c.watches = c, map[string]kinds{}
 	}

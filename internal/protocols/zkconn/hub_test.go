@@ -31,8 +31,8 @@ type member struct {
 
 func newMember() *member {
 	m := &member{Hub: NewHub(new(sync.Mutex)), tree: znode.New(0)}
-	m.tree.Attach(&znode.Command{Holder: znode.Holder{Session: 1}})
-	m.client = Client{Holder: znode.Holder{Session: 1, Attachment: 1}, Outlet: &m.recorder}
+	m.tree.Attach(&znode.Command{Owner: znode.Owner{Session: 1}})
+	m.client = Client{Owner: znode.Owner{Session: 1, Attachment: 1}, Outlet: &m.recorder}
 	m.Add(m.tree, &m.client)
 	return m
 }
@@ -44,7 +44,7 @@ func (m *member) do(q zkwire.Request) zkwire.Code {
 func (m *member) reply(q zkwire.Request) []byte {
 	var w zkwire.Writer
 	if q.Op.Writes() {
-		m.tree.Write(&znode.Command{Holder: m.client.Holder, Who: m.client.Who, Requests: []zkwire.Request{q}}, true)
+		m.tree.Write(&znode.Command{Owner: m.client.Owner, Who: m.client.Who, Requests: []zkwire.Request{q}}, true)
 		o := m.tree.TakeOutcome()
 		m.Applied(o)
 		w.Bytes = o.Replies

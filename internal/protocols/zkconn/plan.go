@@ -39,6 +39,10 @@ func Together(requests []zkwire.Request) (n int, mixed bool) {
 
 // Fit shortens a batch until the replies to its reads are likely to fit into some room, and returns their likely size.
 // That is a guess, since the tree changes until the command is applied.
+//
+// A client may send reads between its writes without waiting. The replies to those reads stay in memory until the
+// batch is answered. For example, with set, get, set, get, set on a node of 1 MB and room for 1.5 MB, the second get
+// does not fit, so the batch ends after the second set. A batch always ends with a write.
 func Fit(t *znode.Tree, requests []zkwire.Request, room int) (n, bytes int) {
 	g := guess{tree: t, data: map[string]int{}, names: map[string]int{}}
 	for i := range requests {
@@ -80,6 +84,10 @@ func (g *guess) add(q *zkwire.Request) {
 }
 
 // body returns the likely size of a reply beyond replyBytes.
+//
+// To sum up all names of a node's children would take too long, so each counts as the first one and a margin.
+// For example, 1,000 children like "lock-0000000007" count 1,000 times its 15 bytes and 2*nameBytesMin. The names
+// that earlier creates of the batch bring are added to that.
 func (g *guess) body(q *zkwire.Request) int {
 	n := g.tree.Get(q.Path)
 	if n == nil {
@@ -95,7 +103,8 @@ func (g *guess) body(q *zkwire.Request) int {
 	case zkwire.OpChildren, zkwire.OpChildren2:
 		first := 0
 		g.tree.Children(q.Path)(func(name string) bool { first = len(name); return false })
-		return g.names[q.Path] + int(n.Stat().Children)*(2*nameBytesMin+first)
+		perChild := 2*nameBytesMin + first
+		return g.names[q.Path] + int(n.Stat().Children)*perChild
 	default:
 		return len(q.Path)
 	}

@@ -15,7 +15,7 @@ import (
 type leader struct {
 	*rand.Rand
 	tree   *znode.Tree
-	holder znode.Holder
+	holder znode.Owner
 	log    []txn
 }
 
@@ -30,8 +30,8 @@ func (l *leader) record(path string) (znode.Record, bool) {
 
 func (l *leader) write() {
 	if !l.tree.Holds(l.holder) {
-		l.holder = znode.Holder{Session: l.holder.Session + 1, Attachment: 1}
-		l.tree.Attach(&znode.Command{Holder: l.holder})
+		l.holder = znode.Owner{Session: l.holder.Session + 1, Attachment: 1}
+		l.tree.Attach(&znode.Command{Owner: l.holder})
 	}
 	path := fmt.Sprintf("/%d/%d/%d", l.IntN(2), l.IntN(2), l.IntN(2))[:2+2*l.IntN(3)]
 	q := zkwire.Request{
@@ -49,7 +49,7 @@ func (l *leader) write() {
 		}
 	}
 	old, _ := l.record(path)
-	l.tree.Write(&znode.Command{Holder: l.holder, Time: l.Int64N(1000), Requests: []zkwire.Request{q}}, false)
+	l.tree.Write(&znode.Command{Owner: l.holder, Time: l.Int64N(1000), Requests: []zkwire.Request{q}}, false)
 	if now, _ := l.record(path); now != old && q.Op != zkwire.OpClose {
 		parent, _ := l.record(path[:len(path)-2])
 		now.Path = path

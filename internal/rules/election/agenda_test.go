@@ -55,7 +55,7 @@ func (w *world) input() func(*Steward) {
 		w.revision++
 		key := Key(name, 99) + Rank{Ranked: true, Priority: w.Int64N(5), Spread: true}.suffix()
 		w.queues[name] = append(slices.Clone(queue), Candidate{Key: key, Lease: 99, Token: w.revision, Version: 1})
-	case n < 62 && len(queue) > 0: // a key is deleted, or knocks
+	case n < 62 && len(queue) > 0: // a key is deleted, or asks to preempt
 		queue, w.revision = slices.Clone(queue), w.revision+1
 		if queue[min(1+w.IntN(4)/3, len(queue)-1)].Version++; n < 58 {
 			takeAny(w.Rand, &queue)

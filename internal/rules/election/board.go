@@ -4,7 +4,7 @@ package election
 // machines by means of a board, which is a group whose members are tickets. A ticket names a machine and an election.
 //
 // The oldest ticket for an election is its holder's, and counts as load. A later one is a claim. Only the oldest
-// claim on the board may knock, so the stewards of a machine that returns do not all take a term at once.
+// claim on the board may ask to preempt, so the stewards of a machine that returns do not all take a term at once.
 
 // Ticket returns the value of a ticket.
 func Ticket(machine, election string) string {
@@ -37,7 +37,7 @@ func readBoard(board []Candidate) tickets {
 	return t
 }
 
-// needsTicket knocks if it is this steward's turn, and reports whether it must be on the board.
+// needsTicket asks to preempt if it is this steward's turn, and reports whether it must be on the board.
 func (s *Steward) needsTicket(now Time, e *entry) bool {
 	t := readBoard(s.board.queue)
 	holder, held := t.holders[e.name]

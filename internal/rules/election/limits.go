@@ -63,8 +63,8 @@ const (
 	// A master yields at most YieldsMax times in one election within YieldsPeriod, and YieldsAlikeMax times for one
 	// priority. The first limit is higher, since each node that returns makes spread elections move.
 	YieldsMax, YieldsAlikeMax, YieldsPeriod = 20, 3, 600_000 * Millisecond
-	// knockPauseMax bounds the pause between knocks that have no effect.
-	knockPauseMax = 60_000 * Millisecond
+	// preemptPauseMax bounds the pause between requests to preempt that have no effect.
+	preemptPauseMax = 60_000 * Millisecond
 
 	// few is the number of elections or terms up to which a walk over all of them costs nothing worth saving.
 	few = 64
@@ -78,7 +78,7 @@ const (
 	entersMin, entersFirst, entersMax = 2, 4, 32
 	// slowAnswersMax is for how many slow answers a new lease stays unproven. The service may only be far away.
 	slowAnswersMax = 4
-	// asksMax is how many unanswered asks a Holder remembers. Older ones would give no validity.
+	// asksMax is how many unanswered asks a Deadlines remembers. Older ones would give no validity.
 	asksMax = 1024
 	// localLease is the TTL of a local steward's lease: ten years.
 	localLease = 3650 * 24 * 3_600_000 * Millisecond

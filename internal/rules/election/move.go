@@ -4,7 +4,7 @@ package election
 // or several masters would together give too many terms to one candidate.
 //
 // So the master of a spread election signals a slow move by writing its key again, every half TTL. A signal
-// counts for one TTL only, since a late knock of a candidate that has since been elected looks the same.
+// counts for one TTL only, since a late request to preempt of a candidate that has since been elected looks the same.
 
 // move is what an entry knows of a slow move in its queue.
 type move struct {
@@ -33,8 +33,8 @@ func (s *Steward) stepMove(now Time, e *entry) {
 	if k.moving() && s.due(now, k.movesUntil) {
 		k.movesUntil = 0
 	}
-	if e.term.yielding() && e.rank.Spread && !k.knocking && s.due(now, k.signalAt) {
-		k.knocking, k.signalAt = true, now+s.cfg.TTL/2
-		s.request(Request{Kind: Knock, Lease: s.lease.id, Election: e.name, Value: e.value, Rank: e.rank, Token: e.term.token})
+	if e.term.yielding() && e.rank.Spread && !k.preempting && s.due(now, k.signalAt) {
+		k.preempting, k.signalAt = true, now+s.cfg.TTL/2
+		s.request(Request{Kind: Preempt, Lease: s.lease.id, Election: e.name, Value: e.value, Rank: e.rank, Token: e.term.token})
 	}
 }

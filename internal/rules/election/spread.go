@@ -49,7 +49,7 @@ func (s *Steward) beginClaim(now Time, e *entry) {
 	s.claim.entry, s.claim.from, s.claim.until = e, e.queue[0].Token, now+s.cfg.TTL/2
 }
 
-// pursueClaim knocks for the claim, and reports whether that is still open.
+// pursueClaim asks to preempt for the claim, and reports whether that is still open.
 func (s *Steward) pursueClaim(now Time) bool {
 	c := &s.claim
 	if e := c.entry; e == nil || e.key.ground != byLoad || !e.waits() || e.queue[0].Token != c.from ||
@@ -57,7 +57,7 @@ func (s *Steward) pursueClaim(now Time) bool {
 		c.entry = nil
 		return false
 	}
-	s.knock(now, c.entry)
+	s.preempt(now, c.entry)
 	return true
 }
 

@@ -6,8 +6,8 @@ import "veche/internal/rules/drift"
 // within a TTL of the old cluster's end. So a candidate enters no queue until the new cluster has served
 // for a TTL on every clock.
 
-// outwait records that the cluster has replaced another one, and has served for at least age.
-func (s *Steward) outwait(now, age Time) {
+// waitOut records that the cluster has replaced another one, and has served for at least age.
+func (s *Steward) waitOut(now, age Time) {
 	opens := now + drift.Wait(s.cfg.TTL) - age
 	if opens > now && s.opens <= now {
 		s.notify(Notice{Kind: Postponed})

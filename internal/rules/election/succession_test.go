@@ -4,7 +4,7 @@ import "testing"
 
 // Goal: a candidate enters its queue when a restored cluster has served for 1.25 TTLs, and not sooner. Members of
 // groups, and candidates of other clusters, do not wait.
-func TestSuccession_CandidatesOutwaitTheOldCluster(t *testing.T) {
+func TestSuccession_CandidatesWaitOutTheOldCluster(t *testing.T) {
 	const first, restored, unrelated = 1<<32 | 7, 2<<32 | 7, 2<<32 | 8
 	for name, tc := range map[string]struct {
 		cluster uint64

@@ -2,7 +2,7 @@
 //
 // A client's first renewal is a store.LeaseKeep. After that, a renewal is a linearizable read whose note
 // tells the leader the lease's id. It succeeds if the read finds the lease kept; see Divide. The
-// leader's Warden ends the leases that have fallen silent:
+// leader's Expirer ends the leases that have fallen silent:
 //
 //  1. After half a TTL without a note, it commits a LeaseClose. Further renewals go through the log.
 //  2. Only when that is applied does it read its notes. A renewal that found the lease kept got its
@@ -20,5 +20,5 @@
 //
 // The package has no clock, lock or goroutine. Package internal/sim/terms runs it on real Raft.
 //
-// Start reading with warden.go.
+// Start reading with expirer.go.
 package leases

@@ -8,7 +8,7 @@ import (
 
 // inheritance returns the next leases of earlier terms to close, in increasing order. It times those that it spares
 // as if they were renewed now, which is after all their renewals.
-func (w *Warden) inheritance(s *store.Store, at store.Time) (ids []store.Lease) {
+func (w *Expirer) inheritance(s *store.Store, at store.Time) (ids []store.Lease) {
 	for spared := 0; len(w.inherited) > 0 && spared < looksMax; {
 		next := w.inherited[:min(len(w.inherited), store.LeaseCloseMax)]
 		for _, id := range next {
@@ -31,4 +31,4 @@ func (w *Warden) inheritance(s *store.Store, at store.Time) (ids []store.Lease) 
 }
 
 // spares reports whether the previous leader has stalled, and had the time to close an abandoned lease that it had spared itself.
-func (w *Warden) spares(ttl store.Time) bool { return w.StalledReign >= ttl }
+func (w *Expirer) spares(ttl store.Time) bool { return w.StalledLeadership >= ttl }

@@ -3,7 +3,7 @@ package leases
 import "veche/internal/state/store"
 
 const (
-	// Forever is the wait of a Warden that has nothing to time.
+	// Forever is the wait of an Expirer that has nothing to time.
 	Forever store.Time = 1 << 40
 
 	// RecordBytes is the most memory that a leader needs for a kept lease: its record, and its places in a map and a heap.

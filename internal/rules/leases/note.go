@@ -76,7 +76,7 @@ func number(item string) uint64 { return binary.LittleEndian.Uint64([]byte(item[
 
 // Hear records a note, and returns its answer. It ignores the leases that it has not seen become
 // kept, since Applied records those later, or they are about to be closed.
-func (w *Warden) Hear(note string, now store.Time) string {
+func (w *Expirer) Hear(note string, now store.Time) string {
 	var answer []byte
 	for at := w.watch.read(now); len(note) >= noteItem; note = note[noteItem:] {
 		id := store.Lease(number(note[1:]))

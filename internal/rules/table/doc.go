@@ -13,5 +13,5 @@
 //
 // A Calendar decides when a lease is overdue, and a History notices lost commits. A Waiter chooses between hints and
 // polls, and Extras says when hints can be sent. An Absence times the creation of the table, and a Move the end of a
-// cluster with a witness. A Patience and a Precedence deal with a slow database. docs/design/store.md has all rules.
+// cluster with a witness. A Timeout and a Precedence deal with a slow database. docs/design/store.md has all rules.
 package table

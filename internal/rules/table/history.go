@@ -28,7 +28,7 @@ const (
 )
 
 // A History notices when the table lacks commits that the client has seen. The client must then give up its lease,
-// since a lost removal brings back a key that nobody deletes. It must also outwait a master whose key is lost.
+// since a lost removal brings back a key that nobody deletes. It must also wait out a master whose key is lost.
 type History struct {
 	ttl     Time
 	last    Header

@@ -9,7 +9,7 @@ import (
 // blankTimeout is assumed of a cluster whose Roster says nothing. It is the default of a witness.
 const blankTimeout roster.Millis = 12_000
 
-// A Move outwaits the cluster that an application has had with a witness, as that cluster's successor would.
+// A Move waits out the cluster that an application has had with a witness, as that cluster's successor would.
 type Move struct {
 	version string
 	since   Time

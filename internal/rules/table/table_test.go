@@ -123,8 +123,8 @@ func TestAbsence_LeavesTimeForARestore(t *testing.T) {
 	}
 }
 
-// Goal: the store outwaits a cluster's cover and its terms, and begins again at each renewal.
-func TestMove_OutwaitsTheCluster(t *testing.T) {
+// Goal: the store waits out a cluster's cover and its terms, and begins again at each renewal.
+func TestMove_WaitsOutTheCluster(t *testing.T) {
 	for name, c := range map[string]struct {
 		roster.Roster
 		want Time

@@ -17,7 +17,7 @@ func TestWaiter_ListensHurriesOrRests(t *testing.T) {
 		"fourth":                    {reads: []Queue{aided(3)}, pause: 15 * ms},
 		"far back, and moving fast": {reads: []Queue{aided(20), aided(12)}, listens: true, pause: pollMax},
 		"just elected":              {reads: []Queue{aided(1), aided(0)}, listens: true, pause: pollMax},
-		"a master that is knocked":  {reads: []Queue{aided(1), aided(0), aided(0)}, pause: pollMin},
+		"a master being preempted":  {reads: []Queue{aided(1), aided(0), aided(0)}, pause: pollMin},
 		"behind an earlier release": {reads: []Queue{{Place: 1, Moved: true}}, pause: pollMin},
 		"behind a pooler":           {reads: []Queue{aided(1)}, deaf: true, listens: true, pause: pollMin},
 		"without a key":             {reads: []Queue{aided(1), aided(-1), aided(-1)}, pause: pollMax},

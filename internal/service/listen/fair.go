@@ -21,8 +21,8 @@ const (
 // A holding is an amount of each resource.
 type holding [resources]int64
 
-// A holder is the admitted connections of one address.
-type holder struct {
+// A clientShare is the admitted connections of one address.
+type clientShare struct {
 	holding
 	conns list.List // the newest at the back
 }
@@ -86,8 +86,8 @@ func (c *Conn) Hold(bytes int64) bool {
 
 // displace closes a connection for an address that needs more of a resource, and reports whether one has given way.
 func (s *Slots) displace(claimant netip.Addr, r resource, need int64) bool {
-	var most *holder
-	for address, h := range s.holders {
+	var most *clientShare
+	for address, h := range s.clients {
 		if address == claimant {
 			need += h.holding[r]
 		} else if most == nil || h.holding[r] > most.holding[r] {
@@ -108,7 +108,7 @@ func (s *Slots) displace(claimant netip.Addr, r resource, need int64) bool {
 }
 
 // next returns the newest connection that holds at least half of the average of a resource.
-func (h *holder) next(r resource) *Conn {
+func (h *clientShare) next(r resource) *Conn {
 	for e := h.conns.Back(); ; e = e.Prev() {
 		if c := e.Value.(*Conn); 2*c.holds[r]*int64(h.conns.Len()) >= h.holding[r] {
 			return c
@@ -121,7 +121,7 @@ func (h *holder) next(r resource) *Conn {
 func (s *Slots) firstToLeave(from *list.List) *Conn {
 	for e, n := from.Front(), 0; e != nil && n < reserveLook; e, n = e.Next(), n+1 {
 		c := e.Value.(*Conn)
-		if h := s.holders[c.IP]; h != nil && h.conns.Len() > max(s.admitted.Len()/fairPart, fairConns) {
+		if h := s.clients[c.IP]; h != nil && h.conns.Len() > max(s.admitted.Len()/fairPart, fairConns) {
 			return c
 		}
 	}
@@ -130,10 +130,10 @@ func (s *Slots) firstToLeave(from *list.List) *Conn {
 
 // enter adds a connection that was admitted to its address.
 func (s *Slots) enter(c *Conn) {
-	if s.holders[c.IP] == nil {
-		s.holders[c.IP] = new(holder)
+	if s.clients[c.IP] == nil {
+		s.clients[c.IP] = new(clientShare)
 	}
-	c.among = s.holders[c.IP].conns.PushBack(c)
+	c.among = s.clients[c.IP].conns.PushBack(c)
 	s.count(c, holding{ofSlots: 1, ofMemory: c.bytes}, +1)
 }
 
@@ -144,16 +144,16 @@ func (s *Slots) leave(c *Conn) {
 	}
 	s.memory.Watchers.Free(c.holds[ofWatchers])
 	s.count(c, c.holds, -1)
-	h := s.holders[c.IP]
+	h := s.clients[c.IP]
 	if h.conns.Remove(c.among); h.conns.Len() == 0 {
-		delete(s.holders, c.IP)
+		delete(s.clients, c.IP)
 	}
 	c.among = nil
 }
 
 // count adds amounts to a connection and to its address, or subtracts them.
 func (s *Slots) count(c *Conn, amounts holding, sign int64) {
-	h := s.holders[c.IP]
+	h := s.clients[c.IP]
 	for r, n := range amounts {
 		c.holds[r] += sign * n
 		h.holding[r] += sign * n

@@ -47,8 +47,8 @@ func TestFair_TwoAddressesEndLevel(t *testing.T) {
 		for s.Stats().Admitted > 0 {
 			s.release(s.admitted.Front().Value.(*Conn))
 		}
-		if len(s.holders) > 0 || s.memory.Open.Bytes() != 0 {
-			t.Errorf("%d addresses and %d bytes remain", len(s.holders), s.memory.Open.Bytes())
+		if len(s.clients) > 0 || s.memory.Open.Bytes() != 0 {
+			t.Errorf("%d addresses and %d bytes remain", len(s.clients), s.memory.Open.Bytes())
 		}
 	}
 }

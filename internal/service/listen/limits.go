@@ -123,10 +123,10 @@ const (
 	filesGuess  = 1 << 16
 )
 
-// Limits of the clients that were sent away; see comeback.go.
+// Limits of the clients that were sent away; see reconnect.go.
 const (
-	// comebackWithin is longer than the round trips in which a client connects anew.
-	comebackWithin = time.Second
+	// reconnectWithin is longer than the round trips in which a client connects anew.
+	reconnectWithin = time.Second
 	// A greeting is held for holdMin at first, and for holdMax in the end. gRPC's clients wait 20 s for it.
 	holdMin, holdMax = 250 * time.Millisecond, 15 * time.Second
 	// holdCheck is how often a held connection looks whether the server is of use again.

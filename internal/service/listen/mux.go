@@ -89,7 +89,7 @@ type Mux struct {
 	silent   silentCounts
 	traffic  struct{ sent, received atomic.Uint64 } // bytes over gRPC
 
-	comebacks comebacks
+	comebacks reconnects
 
 	mu      sync.Mutex // guards: closed, additions to routing; locked before that of slots
 	closed  bool

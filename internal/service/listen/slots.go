@@ -25,7 +25,7 @@ type Slots struct {
 	admitted  list.List // the newest at the back
 	price     int64     // of the latest connection that asked for admission, with its renewals
 	borrowers int       // not admitted, but with memory of Memory.Newcomers
-	holders   map[netip.Addr]*holder
+	clients   map[netip.Addr]*clientShare
 	// The connections that are not admitted, the first to be closed in front.
 	undecided list.List // whose first bytes have not arrived
 	strangers list.List // that have shown no certificate or token, if there are keys
@@ -52,7 +52,7 @@ type slot struct {
 func NewSlots(conns int, memory *Memory) *Slots {
 	return &Slots{
 		memory: memory, max: conns, admittedMax: conns - conns/ReservePart,
-		undecidedMax: (conns + 1) / 2, price: ConnBytes, holders: map[netip.Addr]*holder{},
+		undecidedMax: (conns + 1) / 2, price: ConnBytes, clients: map[netip.Addr]*clientShare{},
 	}
 }
 

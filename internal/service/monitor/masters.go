@@ -7,7 +7,7 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"veche/internal/rules/chronicle"
+	"veche/internal/rules/termhistory"
 	"veche/internal/service"
 	"veche/internal/service/api"
 	"veche/internal/service/auth"
@@ -23,11 +23,11 @@ func (s *Monitor) masters(ctx context.Context) *api.MastersReport {
 		return nil
 	}
 	ctx = service.WithActor(ctx, who)
-	terms, err := s.cfg.Service.Terms(ctx, chronicle.Query{Present: true}, false)
+	terms, err := s.cfg.Service.Terms(ctx, termhistory.Query{Present: true}, false)
 	if err != nil {
 		return nil // the rest of the status says what is wrong
 	}
-	slices.SortFunc(terms, func(a, b chronicle.Term) int { return cmp.Compare(a.Election, b.Election) })
+	slices.SortFunc(terms, func(a, b termhistory.Term) int { return cmp.Compare(a.Election, b.Election) })
 	r := &api.MastersReport{Count: len(terms), First: []api.MasterReport{}}
 	for _, t := range terms[:min(len(terms), statusMastersMax)] {
 		m := api.MasterReport{Election: shortText(t.Election), Master: shortText(t.Master), Token: t.Token}
@@ -79,7 +79,7 @@ func (s *Monitor) addTerms(r *api.LeasesReport) {
 func (s *Monitor) readTerms() recentTerms {
 	ctx, cancel := context.WithTimeout(s.cfg.Running, DashboardInterval)
 	defer cancel()
-	terms, _ := s.cfg.Service.Terms(ctx, chronicle.Query{}, true) // a member that cannot read them shows none
+	terms, _ := s.cfg.Service.Terms(ctx, termhistory.Query{}, true) // a member that cannot read them shows none
 	r := recentTerms{read: time.Now(), since: map[presentTerm]int64{}, changes: masterChanges(terms)}
 	for _, t := range terms {
 		if t.Reason == "" {
@@ -91,10 +91,10 @@ func (s *Monitor) readTerms() recentTerms {
 
 // masterChanges returns the last changes of master. They and the terms have the newest first. It leaves out the
 // changes that only short locks make, which would displace all others, and those whose time is not known.
-func masterChanges(terms []chronicle.Term) []api.MasterChange {
+func masterChanges(terms []termhistory.Term) []api.MasterChange {
 	var all []api.MasterChange
-	add := func(from, to chronicle.Term) { // either may be zero
-		notable := func(t chronicle.Term) bool { return t.Token != 0 && !t.Brief() }
+	add := func(from, to termhistory.Term) { // either may be zero
+		notable := func(t termhistory.Term) bool { return t.Token != 0 && !t.Brief() }
 		c := api.MasterChange{AtMS: cmp.Or(to.Since, from.Until), Election: cmp.Or(to.Election, from.Election),
 			To: to.Master, Token: to.Token}
 		if from.Reason != "" {
@@ -105,18 +105,18 @@ func masterChanges(terms []chronicle.Term) []api.MasterChange {
 			all = append(all, c)
 		}
 	}
-	last := map[string]chronicle.Term{} // by election
+	last := map[string]termhistory.Term{} // by election
 	for _, t := range slices.Backward(terms) {
 		if before := last[t.Election]; before.Until != 0 && t.Since-before.Until > handoverMax.Milliseconds() {
-			add(before, chronicle.Term{})
-			add(chronicle.Term{}, t)
+			add(before, termhistory.Term{})
+			add(termhistory.Term{}, t)
 		} else {
 			add(before, t)
 		}
 		last[t.Election] = t
 	}
 	for _, t := range last {
-		add(t, chronicle.Term{}) // a term that lasts has no Until, and so adds nothing
+		add(t, termhistory.Term{}) // a term that lasts has no Until, and so adds nothing
 	}
 	slices.Reverse(all)
 	slices.SortStableFunc(all, func(a, b api.MasterChange) int {

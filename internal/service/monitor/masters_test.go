@@ -6,15 +6,15 @@ import (
 	"strings"
 	"testing"
 
-	"veche/internal/rules/chronicle"
+	"veche/internal/rules/termhistory"
 )
 
 func TestMasterChanges_PairsTheTermsOfAnElection(t *testing.T) {
-	type terms = []chronicle.Term
-	term := func(election, master string, since, until int64, reason chronicle.Reason) chronicle.Term {
-		return chronicle.Term{Election: election, Master: master, Token: 1, Since: since, Until: until, Reason: reason}
+	type terms = []termhistory.Term
+	term := func(election, master string, since, until int64, reason termhistory.Reason) termhistory.Term {
+		return termhistory.Term{Election: election, Master: master, Token: 1, Since: since, Until: until, Reason: reason}
 	}
-	died, lock := term("job", "a", 1, 5, chronicle.Died), term("lock", "c", 7, 8, chronicle.Finished)
+	died, lock := term("job", "a", 1, 5, termhistory.Died), term("lock", "c", 7, 8, termhistory.Finished)
 	for _, c := range []struct {
 		name  string
 		terms terms
@@ -26,7 +26,7 @@ func TestMasterChanges_PairsTheTermsOfAnElection(t *testing.T) {
 		{"another election", terms{term("other", "b", 3, 0, ""), died}, "5 a> died;3 >b ;1 >a ;"},
 		{"short locks", append(slices.Repeat(terms{lock}, 100), died), "5 a> died;1 >a ;"},
 		{"no time", terms{term("job", "a", 0, 0, "")}, ""},
-		{"many", slices.Repeat(terms{term("job", "a", 1, 1, chronicle.Died)}, 100),
+		{"many", slices.Repeat(terms{term("job", "a", 1, 1, termhistory.Died)}, 100),
 			"1 a> died;" + strings.Repeat("1 a>a died;", lookChangesMax-1)},
 		{"a user's text", terms{term("job", strings.Repeat("\n", 999), 1, 0, "")},
 			"1 >" + strings.Repeat("?", textShown/2) + "…" + strings.Repeat("?", textShown/2) + " ;"},

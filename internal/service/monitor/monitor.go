@@ -6,7 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"veche/internal/rules/chronicle"
+	"veche/internal/rules/termhistory"
 	"veche/internal/service"
 	"veche/internal/service/api"
 	"veche/internal/service/auth"
@@ -39,7 +39,7 @@ type Service interface {
 	ViewClone(func(*store.Store))
 	ViewValues(func(*store.Store))
 	Read(ctx context.Context, local bool, f func(*store.Store) error) error
-	Terms(ctx context.Context, q chronicle.Query, local bool) ([]chronicle.Term, error)
+	Terms(ctx context.Context, q termhistory.Query, local bool) ([]termhistory.Term, error)
 }
 
 // Config configures a Monitor. Only Keys, PeerKeys, Dial, DialPeer, HTTP and ZooKeeper may be nil.

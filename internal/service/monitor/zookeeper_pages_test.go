@@ -28,14 +28,14 @@ func grant(perms zkwire.Perms, scheme, id string) zkwire.ACL {
 func treeOf(t *testing.T, sessions int64, creations ...zkwire.Request) *store.Store {
 	s := store.New()
 	for id := range sessions {
-		s.Apply(store.EncodeTree(nil, &znode.Command{Verb: znode.Open, Holder: znode.Holder{Session: id + 1}, Timeout: 4000}))
+		s.Apply(store.EncodeTree(nil, &znode.Command{Verb: znode.Open, Owner: znode.Owner{Session: id + 1}, Timeout: 4000}))
 	}
 	for i := range creations {
 		var w zkwire.Writer
 		w.Request(&creations[i])
 		creations[i].Record = w.Bytes[4:]
 	}
-	s.Apply(store.EncodeTree(nil, &znode.Command{Verb: znode.Write, Holder: znode.Holder{Session: 1, Attachment: 1}, Who: []zkwire.Identity{{Scheme: znode.SchemeSuper}}, Requests: creations}))
+	s.Apply(store.EncodeTree(nil, &znode.Command{Verb: znode.Write, Owner: znode.Owner{Session: 1, Attachment: 1}, Who: []zkwire.Identity{{Scheme: znode.SchemeSuper}}, Requests: creations}))
 	if got := s.Tree().Nodes() - znode.New(0).Nodes(); got != len(creations) {
 		t.Fatalf("%d of %d nodes were created", got, len(creations))
 	}

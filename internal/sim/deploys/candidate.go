@@ -26,7 +26,7 @@ type candidate struct {
 	process
 	machine
 	rules   *witness.Node
-	clerk   *clerk
+	worker  *witnessWorker
 	steward *steward
 
 	disk    *disk   // nil unless it has a Seat
@@ -72,7 +72,7 @@ func (w *world) startIn(pod *roster.Pod, addr string) *candidate {
 	}
 	c.pod, c.place, pod.Addr = pod, w.placeOf(pod), addr
 	settings := diskless.Settings{Zone: c.place.Zone, Name: fmt.Sprint("c", len(w.all))}
-	c.clerk = startClerk(c, settings)
+	c.worker = startWitnessWorker(c, settings)
 	w.all, w.running, w.wanted = append(w.all, c), append(w.running, c), append(w.wanted, c)
 	w.logf("%s starts, %+v", c, c.machine)
 	c.steward = newSteward(c)
@@ -108,7 +108,7 @@ func (c *candidate) step(f func(now diskless.Time)) {
 	}
 	f(now)
 	reseated := c.reconcile(now)
-	c.clerk.stepped(now)
+	c.worker.stepped(now)
 	stamp := c.rules.Stamp(now)
 	if stamp == c.stamp && !reseated {
 		return
@@ -169,7 +169,7 @@ func (c *candidate) wakeUp() {
 
 // tend lets time pass for the rules, and has a leader change the members.
 func (c *candidate) tend() {
-	c.step(c.clerk.remind)
+	c.step(c.worker.remind)
 }
 
 // state returns what the candidate tells the orchestrator.
@@ -224,7 +224,7 @@ func (c *candidate) leave(told diskless.Time) {
 		} else if c.member == nil && c.millis()-began > diskless.HandoverMax {
 			c.w.count("successor awaited")
 		}
-		c.clerk.close()
+		c.worker.close()
 		c.end(false)
 	}
 	look()

@@ -52,17 +52,17 @@ func (w *world) checkTerm(c *candidate, token int64) {
 
 // checkClaim checks the Roster of a founder, which is about to replace the record.
 // If that founder has needed no evidence, no leader may have cover.
-func (w *world) checkClaim(r *roster.Roster, outwaited bool) {
-	w.note(map[bool]string{true: "founded after the timeout", false: "founded on evidence"}[outwaited], *r, w.now)
+func (w *world) checkClaim(r *roster.Roster, waitedOut bool) {
+	w.note(map[bool]string{true: "founded after the timeout", false: "founded on evidence"}[waitedOut], *r, w.now)
 	w.claims++
 	for _, c := range w.running {
-		if m := c.member; outwaited && m != nil && m.state().Confirmed && m.covered() {
+		if m := c.member; waitedOut && m != nil && m.state().Confirmed && m.covered() {
 			w.failf("%s has outwaited %s, which still has cover", r.Holder, c)
 		}
 	}
 }
 
-// checkCover checks that the cover of a member ends before any founder could have outwaited the record.
+// checkCover checks that the cover of a member ends before any founder could have waited out the record.
 func (m *member) checkCover() {
 	w := m.c.w
 	if w.hazard != untimedPods && m.covered() && w.now-w.record.changed > w.timeoutMax() {

@@ -22,8 +22,8 @@ func (w *world) firstStart() {
 
 // rashDeploy replaces candidates, without waiting long for any of them.
 func (w *world) rashDeploy() {
-	kill, patience := w.oneIn(2), oneOf(w, 0, second, 5*second, 20*second)
-	hurry := func(c *candidate) { w.await(w.upTo(patience), c.ready) }
+	kill, timeout := w.oneIn(2), oneOf(w, 0, second, 5*second, 20*second)
+	hurry := func(c *candidate) { w.await(w.upTo(timeout), c.ready) }
 	if w.strikes(3) && w.now >= w.clearUntil {
 		w.count("newcomers cut off")
 		w.split(w.now+w.upTo(60*second), []side{west}, []side{east})

@@ -4,7 +4,7 @@
 //
 // An orchestrator replaces the candidates (deploys.go), while the network and the processes fail (faults.go).
 //
-// Their witness (clerk.go) is slow, refuses writes, loses answers, is
+// Their witness (witness_worker.go) is slow, refuses writes, loses answers, is
 // erased or is taken by another election (witness.go), while pods restart in place or pass their names on (pods.go).
 //
 // It checks that at most one term is valid, that tokens rise, and that the candidates recover once the faults end. A

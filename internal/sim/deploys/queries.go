@@ -12,7 +12,7 @@ type query struct {
 	stamp    diskless.Stamp
 	began    Time
 	answered bool
-	surveys  bool // it is that of a clerk, and so is never outdated
+	surveys  bool // it is that of a witness worker, and so is never outdated
 }
 
 // question is a Status that has reached a candidate.

@@ -72,7 +72,7 @@ func (w *world) isSpread() bool {
 	}
 	for p, voters := range machines {
 		better := func(c *candidate) bool {
-			free := machines[c.place] == 0 && !c.status(c.millis()).Shy && !c.pod.Restarted
+			free := machines[c.place] == 0 && !c.status(c.millis()).BackingOff && !c.pod.Restarted
 			return free && (c.place.Zone == p.Zone || zones[c.place.Zone] < zones[p.Zone])
 		}
 		if voters > 1 && slices.ContainsFunc(w.running, better) {

@@ -85,7 +85,7 @@ func returnWithLastCopy(t *testing.T, before func(w *world, keeper *machine)) {
 func (w *world) crashBeforeRestore(on *machine, after raft.Index) {
 	m := on.member
 	m.busy[1] = w.now + raft.Time(10*raft.Second) // the applier is slow
-	m.mending.mender = idle{}
+	m.mending.repairer = idle{}
 	w.run(5*raft.Second, func() bool { return m.group.Core().Status().Snapshot > after })
 	if got, applied := m.group.Core().Status().Snapshot, m.group.Applier().Index(); got <= after || applied > after {
 		w.failf("the member has a snapshot at %d, and has applied %d", got, applied)
@@ -94,7 +94,7 @@ func (w *world) crashBeforeRestore(on *machine, after raft.Index) {
 	w.start(on)
 }
 
-// idle is a Mender that does not get its turn.
+// idle is a Repairer that does not get its turn.
 type idle struct{}
 
 func (idle) Mend(replica.MendInput) replica.Mending { return replica.Mending{Wake: raft.Never} }

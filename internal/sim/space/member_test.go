@@ -140,7 +140,7 @@ func (w *world) start(on *machine) {
 	m.disk = values.New(&on.engine, cmp.Or(on.budget, on.memory/8/scale), w.check)
 	m.disk.ScrubEvery(on.scrubEvery)
 	m.disk.SpareFrom(m.spare)
-	m.mending.mender = m.disk.NewMender()
+	m.mending.repairer = m.disk.NewRepairer()
 	m.store, m.keeper = m.disk.NewStore(), replica.NewKeeper(m.log)
 	m.keeper.Annex = m.disk
 	m.rules.Measure(on.measure(), w.now)
@@ -150,7 +150,7 @@ func (w *world) start(on *machine) {
 		snapshot, err = m.log.OpenSnapshot(group, restored.Snapshot.Index)
 		w.check(err)
 	}
-	m.group, err = m.loop.Add(replica.GroupConfig{SnapshotBytes: logMax / 8 * 3 / scale, ChunkBytes: 4 << 10, Annex: m.disk, Quarters: m, Raft: raft.Config{
+	m.group, err = m.loop.Add(replica.GroupConfig{SnapshotBytes: logMax / 8 * 3 / scale, ChunkBytes: 4 << 10, Annex: m.disk, Footprint: m, Raft: raft.Config{
 		Group: group, Self: on.id, Boot: m.log.Boot(), LastBoot: m.log.LastBoot(), Incarnation: m.log.Incarnation(), Initial: w.initial.Clone(),
 		Found: len(w.machines) == 1, QuickStart: true, Heartbeat: 50 * raft.Millisecond, Seed: w.rand.Uint64(), MaxLogBytes: logMax / scale, MaxAppendBytes: (1 << 20) / scale, MakesRoom: store.MakesRoom,
 		Needs: func(command []byte) raft.Level { level, _ := store.Level(command); return raft.Level(level) },
@@ -173,7 +173,7 @@ func (m *member) after(d raft.Duration, do func()) {
 	m.w.after(d, func() {
 		if !m.stopped {
 			do()
-			m.wakeMender()
+			m.wakeRepairer()
 			m.w.checkLimits(m)
 		}
 	})

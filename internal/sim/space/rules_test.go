@@ -182,7 +182,7 @@ func (m *member) write(command []byte, done func(error)) {
 				case r.Err == store.ErrNoSpace:
 					m.w.count["race for the last room"]++
 					again(replica.ErrOverloaded)
-				case errors.Is(r.Err, replica.ErrLogFull) && m.rules.Waits(capacity.LogPatience, m.w.now):
+				case errors.Is(r.Err, replica.ErrLogFull) && m.rules.Waits(capacity.LogTimeout, m.w.now):
 					again(r.Err)
 				default:
 					done(r.Err)

@@ -31,7 +31,7 @@ type job struct {
 type link struct {
 	app        *app
 	steward    *steward
-	holder     election.Holder
+	deadlines  election.Deadlines
 	output     pipe // of the steward
 	closed     bool
 	unanswered int
@@ -49,7 +49,7 @@ func (w *world) startApp(machine int) *app {
 
 // connect starts a steward.
 func (a *app) connect() {
-	l := &link{app: a, holder: election.Holder{Grace: a.w.cfg.Grace}, output: pipe{to: &a.process}}
+	l := &link{app: a, deadlines: election.Deadlines{Grace: a.w.cfg.Grace}, output: pipe{to: &a.process}}
 	a.link, l.steward = l, a.w.startSteward(l)
 	for _, name := range a.names {
 		a.campaign(name)
@@ -94,7 +94,7 @@ func (a *app) end(t *election.Held) {
 	}
 	j.ending = true
 	a.run(a.w.now+takes, func() {
-		j.link.holder.Done(t)
+		j.link.deadlines.Done(t)
 		a.jobs = slices.DeleteFunc(a.jobs, func(other *job) bool { return other == j })
 		done := func() { j.link.send(func(s *election.Steward) { s.Done(t.Election, t.Token) }) }
 		done()
@@ -127,12 +127,12 @@ func (l *link) write(line func()) {
 }
 
 func (l *link) ask() {
-	n := l.holder.Ask(l.app.now())
+	n := l.deadlines.Ask(l.app.now())
 	l.send(func(s *election.Steward) {
 		ms := s.Ask(l.steward.now())
 		l.write(func() {
 			l.unanswered = 0
-			for _, t := range l.holder.Promised(l.app.now(), n, ms) {
+			for _, t := range l.deadlines.Promised(l.app.now(), n, ms) {
 				l.app.w.checkStart(&job{Held: t, link: l})
 			}
 		})
@@ -142,12 +142,12 @@ func (l *link) ask() {
 func (l *link) notice(n election.Notice) {
 	switch n.Kind {
 	case election.Elected:
-		l.app.jobs = append(l.app.jobs, &job{Held: l.holder.Elected(n.Election, n.Token), link: l})
+		l.app.jobs = append(l.app.jobs, &job{Held: l.deadlines.Elected(n.Election, n.Token), link: l})
 		l.ask()
 	case election.Yielding:
 		l.yield(n)
 	default:
-		l.app.end(l.holder.Stop(l.app.now(), n.Election, n.Token, n.Why))
+		l.app.end(l.deadlines.Stop(l.app.now(), n.Election, n.Token, n.Why))
 	}
 }
 
@@ -169,7 +169,7 @@ func (l *link) yield(n election.Notice) {
 }
 
 func (l *link) expire() {
-	ending, wake := l.holder.Expire(l.app.now())
+	ending, wake := l.deadlines.Expire(l.app.now())
 	for _, t := range ending {
 		l.send(func(s *election.Steward) { s.Stopping(t.Election, t.Token) })
 		l.app.end(t)
@@ -181,7 +181,7 @@ func (l *link) expire() {
 func (l *link) lose() {
 	l.send((*election.Steward).Close)
 	l.closed = true
-	for _, t := range l.holder.Lost() {
+	for _, t := range l.deadlines.Lost() {
 		l.app.end(t)
 	}
 	l.app.connect()

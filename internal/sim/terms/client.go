@@ -205,7 +205,7 @@ func command(r election.Request, ttl Time) []byte {
 		get := store.Op{Range: &store.Range{Key: []byte(start), End: []byte(end)}}
 		return store.EncodeTxn(nil, &store.Txn{Compares: []store.Compare{{Key: []byte(start), End: []byte(end), Target: store.CompareLease, Number: r.Lease}},
 			Then: []store.Op{get}, Else: []store.Op{put, get}})
-	case election.Knock:
+	case election.Preempt:
 		return store.EncodeTxn(nil, &store.Txn{Compares: ifCreated, Then: []store.Op{put}})
 	}
 	return store.EncodeTxn(nil, &store.Txn{Compares: ifCreated, Then: []store.Op{{DeleteRange: &store.DeleteRange{Key: key}}}})

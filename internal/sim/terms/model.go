@@ -69,15 +69,15 @@ func (s *model) execute(r election.Request) election.Answer {
 		a.Lease = s.lastLease
 		s.renew(a.Lease)
 	case !exists:
-		a.NoLease = r.Kind != election.Remove && r.Kind != election.Knock
+		a.NoLease = r.Kind != election.Remove && r.Kind != election.Preempt
 	case r.Kind == election.Renew:
 		s.renew(r.Lease)
 	case r.Kind == election.Revoke:
 		s.revoke(r.Lease)
 	case r.Kind == election.Remove:
 		s.remove(r.Election, func(c election.Candidate) bool { return c.Key == key && c.Token == r.Token })
-	case r.Kind == election.Knock:
-		s.knock(r)
+	case r.Kind == election.Preempt:
+		s.preempt(r)
 	default:
 		c := s.enter(r.Election, election.Candidate{Key: key, Value: r.Value, Lease: r.Lease, Version: 1})
 		a.Token, a.Rank = c.Token, election.RankOf(c.Key)
@@ -115,7 +115,7 @@ func (s *model) enter(name string, c election.Candidate) election.Candidate {
 	return c
 }
 
-func (s *model) knock(r election.Request) {
+func (s *model) preempt(r election.Request) {
 	queue := slices.Clone(s.queues[r.Election])
 	if at := slices.IndexFunc(queue, func(c election.Candidate) bool { return c.Key == r.Key() && c.Token == r.Token }); at >= 0 {
 		queue[at].Version++

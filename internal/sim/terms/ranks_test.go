@@ -14,11 +14,11 @@ import (
 // Method: simulate all faults with ranks that are drawn anew for each campaign, and with spreading of both kinds.
 func TestRanks_NeverTwo(t *testing.T) {
 	simulate(t, func(seed uint64) (Result, error) { return run(seed, false, true) }, "term", *terms,
-		"yielded", "slow yield", "knock", "overdue", "expiry", "repeated", "deleted", "lapsed")
+		"yielded", "slow yield", "preempt", "overdue", "expiry", "repeated", "deleted", "lapsed")
 }
 
 func TestRanks_NeverTwoOnRaft(t *testing.T) {
-	simulate(t, func(seed uint64) (Result, error) { return run(seed, true, true) }, "term", *raftTerms, "yielded", "knock", "lapsed", "repeated")
+	simulate(t, func(seed uint64) (Result, error) { return run(seed, true, true) }, "term", *raftTerms, "yielded", "preempt", "lapsed", "repeated")
 }
 
 // A story is a run without random faults.
@@ -229,7 +229,7 @@ func TestPriority_LeavesTheUnrankedAlone(t *testing.T) {
 		s.expectRest(0, 0, 1)
 		s.kill(first, false)
 		s.wait(1)
-		if s.expectRest(0, 1); s.master() != "plain" || s.result["yielded"] != 0 || s.result["knock"] != 0 {
+		if s.expectRest(0, 1); s.master() != "plain" || s.result["yielded"] != 0 || s.result["preempt"] != 0 {
 			s.t.Fatalf("the master is %s after %v", s.master(), s.result)
 		}
 		s.kill(plain, false)
@@ -294,9 +294,9 @@ func TestPriority_YieldsABoundedNumberOfTimes(t *testing.T) {
 		if s.result["yielded"] != election.YieldsAlikeMax || s.master() != "old" {
 			s.t.Fatalf("the master is %s after %v", s.master(), s.result)
 		}
-		knocks := s.result["knock"]
-		if s.wait(election.YieldsPeriod / s.cfg.TTL * 12 / 10); s.master() != "best" || s.result["knock"]-knocks > 20 {
-			s.t.Fatalf("the master is %s after %d more knocks", s.master(), s.result["knock"]-knocks)
+		preemptRequests := s.result["preempt"]
+		if s.wait(election.YieldsPeriod / s.cfg.TTL * 12 / 10); s.master() != "best" || s.result["preempt"]-preemptRequests > 20 {
+			s.t.Fatalf("the master is %s after %d more requests to preempt", s.master(), s.result["preempt"]-preemptRequests)
 		}
 	})
 }

@@ -49,7 +49,7 @@ type server struct {
 	shown   store.Revision
 	clients []*client // that watch
 
-	warden    leases.Warden
+	expirer   leases.Expirer
 	warding   bool // its command is under way
 	wardAlarm Time
 	slowUntil Time                 // until when its commands are held up
@@ -73,7 +73,7 @@ func (c *cluster) start(m *machine, p *process, st *steward) {
 	}
 	cfg := raft.Config{Group: group, Self: m.id, Boot: s.log.Boot(), LastBoot: s.log.LastBoot(), Incarnation: s.self.Incarnation,
 		Initial: m.list.Clone(), QuickStart: true, Seed: c.w.rand.Uint64(),
-		Hear: func(note string) string { return s.warden.Hear(note, s.millis()) }}
+		Hear: func(note string) string { return s.expirer.Hear(note, s.millis()) }}
 	if m.invited != nil {
 		cfg.Initial, cfg.Cluster = m.invited.Config.Clone(), m.invited.Cluster
 	}
@@ -370,7 +370,7 @@ func (s *server) kill() {
 // Apply implements replica.StateMachine, as do the next three.
 func (s *server) Apply(e replica.Entry) any {
 	res := s.store.Apply(e.Data)
-	if res.Err == nil && leases.Concerns(res.Kind) && s.warden.Applied(s.store, e.Data, e.Term, s.millis()) {
+	if res.Err == nil && leases.Concerns(res.Kind) && s.expirer.Applied(s.store, e.Data, e.Term, s.millis()) {
 		s.after(0, s.ward)
 	}
 	s.c.entries++
@@ -384,7 +384,7 @@ func (s *server) Snapshot() func(io.Writer) error { return s.store.Clone().Write
 
 func (s *server) Restore(r io.Reader) (err error) {
 	if s.store, err = store.Restore(r); err == nil {
-		s.warden.Restored(s.store)
+		s.expirer.Restored(s.store)
 		s.after(0, s.ward)
 	}
 	return err

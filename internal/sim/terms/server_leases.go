@@ -9,10 +9,10 @@ import (
 
 // The leases of a server, as in package service.
 
-// millis returns the time for the warden.
+// millis returns the time for the expirer.
 func (s *server) millis() store.Time { return 1 + store.Time(s.now()/millisecond) }
 
-// ward proposes the warden's commands, one at a time.
+// ward proposes the expirer's commands, one at a time.
 func (s *server) ward() {
 	if s.warding {
 		return
@@ -21,10 +21,10 @@ func (s *server) ward() {
 	if s.status.Role == raft.Leader {
 		leads = s.status.Term
 	}
-	if s.warden.StalledReign = 0; leads%3 == 2 { // no lease may end early, whenever this is set
-		s.warden.StalledReign = leases.Forever
+	if s.expirer.StalledLeadership = 0; leads%3 == 2 { // no lease may end early, whenever this is set
+		s.expirer.StalledLeadership = leases.Forever
 	}
-	command, wait := s.warden.Next(s.store, leads, s.millis())
+	command, wait := s.expirer.Next(s.store, leads, s.millis())
 	if command == nil {
 		if wait != leases.Forever {
 			s.wakeBy(&s.wardAlarm, s.now()+Time(max(wait, 1))*millisecond, func() { s.after(0, s.ward) })
@@ -36,10 +36,10 @@ func (s *server) ward() {
 		s.loop.Propose(group, &replica.Request{Command: command, Waiter: waiter(func(r replica.Result) {
 			res, _ := r.Value.(store.Result)
 			if r.Err != nil || res.Err != nil {
-				s.warden.Done(nil, 0)
+				s.expirer.Done(nil, 0)
 			} else {
 				s.countCommand(res.Kind, r.Term != leads)
-				s.warden.Done(&res, r.Term)
+				s.expirer.Done(&res, r.Term)
 			}
 			s.after(s.c.latency()/10, func() { s.warding = false; s.ward() })
 		})})
@@ -48,7 +48,7 @@ func (s *server) ward() {
 	s.after(max(0, s.slowUntil-s.w.now), func() { s.whenOpened(propose) })
 }
 
-// countCommand counts a command of the warden, which may have reached the log through another leader.
+// countCommand counts a command of the expirer, which may have reached the log through another leader.
 func (s *server) countCommand(kind store.Kind, deposed bool) {
 	what := map[store.Kind]string{store.KindTick: "tick", store.KindLeaseClose: "close", store.KindLeaseLapse: "lapse"}[kind]
 	if deposed {

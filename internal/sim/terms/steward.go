@@ -66,8 +66,8 @@ func (s *steward) step() {
 		}
 	}
 	for _, r := range out.Requests {
-		if s.w.service.send(s, r); r.Kind == election.Knock {
-			s.w.result["knock"]++
+		if s.w.service.send(s, r); r.Kind == election.Preempt {
+			s.w.result["preempt"]++
 		}
 	}
 	s.wake(out.Wake, s.step)

@@ -185,8 +185,8 @@ func (c *cluster) checkStorm() {
 	abandoned, renewed := c.newTenant(true), c.newTenant(true)
 	w.runUntil(w.now + w.cfg.TTL)
 	abandoned.gone = true
-	first, reign := c.leader().status.Term, w.cfg.TTL*[]Time{1, 2, 4}[w.rand.IntN(3)]/10
-	for end := w.now + stormTTLs*w.cfg.TTL; w.now < end && w.err == nil; w.runUntil(w.now + reign) {
+	first, leadership := c.leader().status.Term, w.cfg.TTL*[]Time{1, 2, 4}[w.rand.IntN(3)]/10
+	for end := w.now + stormTTLs*w.cfg.TTL; w.now < end && w.err == nil; w.runUntil(w.now + leadership) {
 		c.handOver()
 	}
 	if leader := c.leader(); leader != nil && leader.status.Term >= first+stormTTLs {

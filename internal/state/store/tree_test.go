@@ -49,35 +49,35 @@ func checkTree(t *testing.T, tr *tree) int {
 	return height
 }
 
-// A chronicle makes random requests for a store with thousands of keys, and answers them from
+// A termHistory makes random requests for a store with thousands of keys, and answers them from
 // the list of all changes.
-type chronicle struct {
+type termHistory struct {
 	*rand.Rand
 	changes []Change
 }
 
-const chronicleKeys = 6000
+const termHistoryKeys = 6000
 
 func numbered(n int) []byte { return fmt.Appendf(nil, "k%07d", n) }
 
 // span returns a range of at most width keys, and seldom one without end.
-func (c *chronicle) span(width int) (key, end []byte) {
-	from := c.IntN(chronicleKeys)
+func (c *termHistory) span(width int) (key, end []byte) {
+	from := c.IntN(termHistoryKeys)
 	switch c.IntN(12) {
 	case 0:
 		return numbered(from), nil
 	case 1:
-		return numbered(max(from, chronicleKeys-width)), []byte{0}
+		return numbered(max(from, termHistoryKeys-width)), []byte{0}
 	}
 	return numbered(from), numbered(from + c.IntN(width))
 }
 
-func (c *chronicle) command() *Command {
+func (c *termHistory) command() *Command {
 	put := func(n int) Op { return Op{Put: &Put{Key: numbered(n), Value: []byte{byte(c.IntN(9))}}} }
 	t := &Txn{Large: true}
 	switch pick := c.IntN(1000); {
 	case pick < 4: // many keys, in order or not
-		for n, left := c.IntN(chronicleKeys), c.IntN(1500); left > 0 && n < chronicleKeys; n, left = n+1, left-1 {
+		for n, left := c.IntN(termHistoryKeys), c.IntN(1500); left > 0 && n < termHistoryKeys; n, left = n+1, left-1 {
 			t.Then = append(t.Then, put(n))
 		}
 		if pick < 2 {
@@ -90,19 +90,19 @@ func (c *chronicle) command() *Command {
 		key, end := c.span(4)
 		return &Command{DeleteRange: &DeleteRange{Key: key, End: end}}
 	case pick < 110: // a put and a delete of the same key, in either order
-		n := chronicleKeys - 1 - c.IntN(20)
+		n := termHistoryKeys - 1 - c.IntN(20)
 		t.Then = []Op{put(n), {DeleteRange: &DeleteRange{Key: numbered(n), End: []byte{0}}}}
 		c.Shuffle(2, func(i, j int) { t.Then[i], t.Then[j] = t.Then[j], t.Then[i] })
 	case pick < 400:
 		t.Then = []Op{put(c.IntN(3) * 1000)}
 	default:
-		t.Then = []Op{put(c.IntN(chronicleKeys))}
+		t.Then = []Op{put(c.IntN(termHistoryKeys))}
 	}
 	return &Command{Txn: t}
 }
 
 // at returns the keys of a range as they were at a revision.
-func (c *chronicle) at(key, end []byte, rev Revision) (kvs []KeyValue) {
+func (c *termHistory) at(key, end []byte, rev Revision) (kvs []KeyValue) {
 	state := map[string]*KeyValue{}
 	for _, ch := range c.changes[:position(c.changes, rev+1)] {
 		switch {
@@ -120,14 +120,14 @@ func (c *chronicle) at(key, end []byte, rev Revision) (kvs []KeyValue) {
 	return kvs
 }
 
-func (c *chronicle) revision(s *Store) Revision {
+func (c *termHistory) revision(s *Store) Revision {
 	first := max(s.compacted, 1)
 	return first + Revision(c.Int64N(int64(s.revision-first+1)))
 }
 
-func (c *chronicle) checkRange(t *testing.T, s *Store) {
+func (c *termHistory) checkRange(t *testing.T, s *Store) {
 	r := &Range{Limit: []int64{0, 1, 3, 200}[c.IntN(4)], SortOrder: SortOrder(c.IntN(3)), SortTarget: SortTarget(max(0, c.IntN(8)-3))}
-	r.Key, r.End = c.span(chronicleKeys)
+	r.Key, r.End = c.span(termHistoryKeys)
 	at := s.revision
 	if c.IntN(3) > 0 {
 		at = c.revision(s)
@@ -150,9 +150,9 @@ func (c *chronicle) checkRange(t *testing.T, s *Store) {
 }
 
 // checkCompare checks a compare with a range, and what it costs unless it is Large.
-func (c *chronicle) checkCompare(t *testing.T, s *Store) {
+func (c *termHistory) checkCompare(t *testing.T, s *Store) {
 	cmp := &Compare{Target: CompareTarget(c.IntN(3)), Result: CompareResult(c.IntN(4)), Number: c.Int64N(int64(s.revision) * 5 / 4)}
-	cmp.Key, cmp.End = c.span(chronicleKeys)
+	cmp.Key, cmp.End = c.span(termHistoryKeys)
 	kvs := c.at(cmp.Key, cmp.End, s.revision)
 	want, size := len(kvs) > 0 || cmp.matches(&KeyValue{}), int64(0)
 	for i := 0; i < len(kvs) && want; i++ {
@@ -164,8 +164,8 @@ func (c *chronicle) checkCompare(t *testing.T, s *Store) {
 	}
 }
 
-func (c *chronicle) checkChanges(t *testing.T, s *Store) {
-	key, end := c.span([]int{3, 60, chronicleKeys}[c.IntN(3)])
+func (c *termHistory) checkChanges(t *testing.T, s *Store) {
+	key, end := c.span([]int{3, 60, termHistoryKeys}[c.IntN(3)])
 	from, limit := []Revision{max(s.compacted, 1), c.revision(s)}[c.IntN(2)], []int{5, 1 << 30}[c.IntN(2)]
 	var got, want []string
 	err := s.ChangesIn(key, end, from, func(ch Change) bool {
@@ -186,14 +186,14 @@ func (c *chronicle) checkChanges(t *testing.T, s *Store) {
 // history that is large enough for trees of three levels, against the list of its changes.
 func TestTree_AgreesWithTheChanges(t *testing.T) {
 	testenv.Long(t)
-	c := &chronicle{Rand: rand.New(rand.NewPCG(uint64(testenv.Seed(t)), 0))}
+	c := &termHistory{Rand: rand.New(rand.NewPCG(uint64(testenv.Seed(t)), 0))}
 	s, height := New(), 0
 	apply := func(command *Command) {
 		before := s.revision
 		do(t, s, *command)
 		_ = s.Changes(before+1, func(ch Change) bool { c.changes = append(c.changes, ch); return true })
 	}
-	for _, n := range c.Perm(chronicleKeys) {
+	for _, n := range c.Perm(termHistoryKeys) {
 		apply(&Command{Put: &Put{Key: numbered(n)}})
 	}
 	for round := range 6 {

@@ -35,14 +35,14 @@ func EncodeTree(dst []byte, c *znode.Command) []byte {
 }
 
 // TreeWriter returns the connection whose writes a command of EncodeTree has, if any. It is for Veche's own packages.
-func TreeWriter(command []byte) (znode.Holder, bool) {
+func TreeWriter(command []byte) (znode.Owner, bool) {
 	if len(command) < 2 || command[0] != commandVersion || Kind(command[1]) != KindTreeWrite && Kind(command[1]) != kindTreeWriteIPv6 {
-		return znode.Holder{}, false
+		return znode.Owner{}, false
 	}
 	return znode.WriterOf(command[2:])
 }
 
-// treeKind tells the commands that concern leases from the others, so that these need not be decoded for a warden.
+// treeKind tells the commands that concern leases from the others, so that these need not be decoded for an expirer.
 func treeKind(c *znode.Command) Kind {
 	switch {
 	case c == nil:

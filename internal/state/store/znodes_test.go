@@ -13,16 +13,16 @@ import (
 )
 
 func sessionCommand(verb znode.Verb, id int64) []byte {
-	return EncodeTree(nil, &znode.Command{Verb: verb, Holder: znode.Holder{Session: id}, Timeout: 4000, Hash: [32]byte{1}})
+	return EncodeTree(nil, &znode.Command{Verb: verb, Owner: znode.Owner{Session: id}, Timeout: 4000, Hash: [32]byte{1}})
 }
 
-func treeWrite(h znode.Holder, requests ...zkwire.Request) []byte {
+func treeWrite(h znode.Owner, requests ...zkwire.Request) []byte {
 	for i := range requests {
 		var w zkwire.Writer
 		w.Request(&requests[i])
 		requests[i].Record = w.Bytes[4:]
 	}
-	return EncodeTree(nil, &znode.Command{Verb: znode.Write, Holder: h, Time: 7, Who: []zkwire.Identity{{Scheme: "digest", ID: "a:b"}}, Requests: requests})
+	return EncodeTree(nil, &znode.Command{Verb: znode.Write, Owner: h, Time: 7, Who: []zkwire.Identity{{Scheme: "digest", ID: "a:b"}}, Requests: requests})
 }
 
 func createNode(path string, flags int32) zkwire.Request {
@@ -30,8 +30,8 @@ func createNode(path string, flags int32) zkwire.Request {
 }
 
 // withSession returns a store with the session 7, which has the ephemeral node /e.
-func withSession(t testing.TB) (*Store, znode.Holder) {
-	s, h := New(), znode.Holder{Session: 7, Attachment: 1}
+func withSession(t testing.TB) (*Store, znode.Owner) {
+	s, h := New(), znode.Owner{Session: 7, Attachment: 1}
 	if err := errors.Join(s.Apply(sessionCommand(znode.Open, 7)).Err, s.Apply(treeWrite(h, createNode("/e", zkwire.Ephemeral))).Err); err != nil {
 		t.Fatal(err)
 	}
@@ -70,7 +70,7 @@ func TestTree_ReplicasAgree(t *testing.T) {
 	for i := range 3000 {
 		id := 1 + r.Int64N(3)
 		session, exists := s.Tree().Session(id)
-		command := treeWrite(znode.Holder{Session: id, Attachment: session.Attachment}, randomNodeRequest(r, false), randomNodeRequest(r, false))
+		command := treeWrite(znode.Owner{Session: id, Attachment: session.Attachment}, randomNodeRequest(r, false), randomNodeRequest(r, false))
 		switch {
 		case !exists:
 			command = sessionCommand(znode.Open, id)
@@ -159,7 +159,7 @@ func TestTree_WhenFullAndRestored(t *testing.T) {
 func FuzzTree(f *testing.F) {
 	r := rand.New(rand.NewPCG(3, 4))
 	for range 20 {
-		f.Add(treeWrite(znode.Holder{Session: 7, Attachment: 1}, randomNodeRequest(r, false), randomNodeRequest(r, false))[2:])
+		f.Add(treeWrite(znode.Owner{Session: 7, Attachment: 1}, randomNodeRequest(r, false), randomNodeRequest(r, false))[2:])
 	}
 	f.Add(sessionCommand(znode.Attach, 7)[2:])
 	f.Fuzz(func(t *testing.T, command []byte) {
@@ -197,7 +197,7 @@ func TestTree_SpareSessionInAFullStore(t *testing.T) {
 		spare bool
 		want  error
 	}{{false, ErrNoSpace}, {true, nil}} {
-		command := EncodeTree(nil, &znode.Command{Verb: znode.Open, Holder: znode.Holder{Session: 99}, Timeout: 4000, Spare: c.spare})
+		command := EncodeTree(nil, &znode.Command{Verb: znode.Open, Owner: znode.Owner{Session: 99}, Timeout: 4000, Spare: c.spare})
 		if err := s.Apply(command).Err; err != c.want || MakesRoom(command) != c.spare {
 			t.Errorf("spare %v: %v, and it makes room: %v", c.spare, err, MakesRoom(command))
 		}

@@ -53,7 +53,7 @@ type want struct {
 	// awaited are the members that may have a copy, by the latest verdict.
 	awaited []raft.Member
 
-	// These belong to the Mender.
+	// These belong to the Repairer.
 	since, askedAt, proposedAt raft.Time
 	round                      int // how often it was asked for
 	answers                    map[raft.NodeID]answer
@@ -72,7 +72,7 @@ func (w *want) release() {
 // damage is what a Disk knows about the values that it cannot read.
 type damage struct {
 	await func(done <-chan struct{}) // nil if readers do not wait
-	wake  chan struct{}              // has a value if the Mender has work
+	wake  chan struct{}              // has a value if the Repairer has work
 	lost  atomic.Pointer[store.LostValues]
 	count atomic.Int32 // of wants
 

@@ -39,7 +39,7 @@ func withLastCopy(t *testing.T, test func(t *testing.T, m, peer *member, id stor
 	}
 }
 
-// Goal: a snapshot does not replace the last copy of a value. Method: the Mender never runs, and the power
+// Goal: a snapshot does not replace the last copy of a value. Method: the Repairer never runs, and the power
 // fails before the restore.
 func TestLastCopy_OutlastsASnapshot(t *testing.T) {
 	withLastCopy(t, func(t *testing.T, m, peer *member, id store.ValueID) {
@@ -92,7 +92,7 @@ func TestLastCopy_IsPutDuringTheTransfer(t *testing.T) {
 func TestLastCopy_IsSuppliedAtOnce(t *testing.T) {
 	withLastCopy(t, func(t *testing.T, m, _ *member, id store.ValueID) {
 		request := raft.Message{From: 2, Value: &raft.Value{ID: id}}
-		out := m.NewMender().Mend(replica.MendInput{Now: 1, Status: &raft.Status{Self: 1}, Received: []raft.Message{request}, View: func(f func()) { f() }})
+		out := m.NewRepairer().Mend(replica.MendInput{Now: 1, Status: &raft.Status{Self: 1}, Received: []raft.Message{request}, View: func(f func()) { f() }})
 		if len(out.Send) != 1 || !id.Matches(out.Send[0].Value.Data) {
 			t.Errorf("it sends %d messages, and not the value", len(out.Send))
 		}
@@ -109,7 +109,7 @@ func TestLastCopy_RepairsTheNextVersion(t *testing.T) {
 	m.apply(store.Command{Put: &store.Put{Key: []byte("a"), IgnoreValue: true}})
 	next := m.anID()
 	m.ok(m.engine.Put(first, value))
-	m.NewMender().Mend(replica.MendInput{Now: 1, Status: &raft.Status{Self: 1}, View: func(f func()) { f() }})
+	m.NewRepairer().Mend(replica.MendInput{Now: 1, Status: &raft.Status{Self: 1}, View: func(f func()) { f() }})
 	if _, err := m.Get(next); err != nil || m.Health().Repaired != 1 {
 		t.Errorf("%v; %+v", err, m.Health())
 	}

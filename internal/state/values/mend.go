@@ -27,8 +27,8 @@ const (
 	answerRounds = 4
 	// settleAfter is how long a member tries to read a value again before there is a verdict.
 	settleAfter = 500 * raft.Millisecond
-	// Patience is how long readers and entries wait for a repair.
-	Patience = 3 * raft.Second
+	// Timeout is how long readers and entries wait for a repair.
+	Timeout = 3 * raft.Second
 	// proposeEvery is how often a change of the replicated state is proposed until it has happened.
 	proposeEvery = raft.Second
 	// A store.Loss takes no further id beyond lossBytes.
@@ -37,8 +37,8 @@ const (
 	notesMax = 100
 )
 
-// A Mender repairs and scrubs the values of a Disk. It implements replica.Mender, and has no clock.
-type Mender struct {
+// A Repairer repairs and scrubs the values of a Disk. It implements replica.Repairer, and has no clock.
+type Repairer struct {
 	d     *Disk
 	scrub scrub
 
@@ -55,11 +55,11 @@ type Mender struct {
 	out replica.Mending
 }
 
-// NewMender returns the Mender of the Disk. Only one may be used.
-func (d *Disk) NewMender() replica.Mender { return &Mender{d: d} }
+// NewRepairer returns the Repairer of the Disk. Only one may be used.
+func (d *Disk) NewRepairer() replica.Repairer { return &Repairer{d: d} }
 
-// Mend implements replica.Mender.
-func (m *Mender) Mend(in replica.MendInput) replica.Mending {
+// Mend implements replica.Repairer.
+func (m *Repairer) Mend(in replica.MendInput) replica.Mending {
 	m.in, m.out = in, replica.Mending{Wake: raft.Never}
 	for i := range in.Received {
 		switch msg := &in.Received[i]; {
@@ -86,7 +86,7 @@ func (m *Mender) Mend(in replica.MendInput) replica.Mending {
 }
 
 // answer answers a member's request.
-func (m *Mender) answer(to raft.NodeID, id store.ValueID) {
+func (m *Repairer) answer(to raft.NodeID, id store.ValueID) {
 	l, dm := m.d.lookUp(id, m.in.View), &m.d.damage
 	if l.value == nil && l.unknown {
 		return
@@ -104,7 +104,7 @@ func (m *Mender) answer(to raft.NodeID, id store.ValueID) {
 }
 
 // receive handles a member's answer.
-func (m *Mender) receive(from raft.NodeID, v *raft.Value) {
+func (m *Repairer) receive(from raft.NodeID, v *raft.Value) {
 	var w *want
 	var waiting blocked
 	m.d.damage.with(func() { w, waiting = m.d.damage.wants[string(v.ID)], m.d.damage.blocked })
@@ -120,7 +120,7 @@ func (m *Mender) receive(from raft.NodeID, v *raft.Value) {
 }
 
 // repair replaces a damaged value.
-func (m *Mender) repair(id store.ValueID, value []byte, source string) {
+func (m *Repairer) repair(id store.ValueID, value []byte, source string) {
 	if m.d.Put(id, value) == nil {
 		m.d.damage.end(id, true)
 		m.unflushed, m.out.Retry = true, true
@@ -129,7 +129,7 @@ func (m *Mender) repair(id store.ValueID, value []byte, source string) {
 }
 
 // pursue takes the next step for each damaged value, beginning with the one that an entry waits for.
-func (m *Mender) pursue() {
+func (m *Repairer) pursue() {
 	dm := &m.d.damage
 	var wants []*want
 	var waiting blocked
@@ -186,7 +186,7 @@ func (w *want) ageAnswers(now raft.Time) {
 }
 
 // ask looks for a value here once more, and then asks the others. It reports whether the value is still wanted.
-func (m *Mender) ask(w *want, waiting blocked) bool {
+func (m *Repairer) ask(w *want, waiting blocked) bool {
 	l, dm := m.d.lookUp(w.id, m.in.View), &m.d.damage
 	switch {
 	case waiting.stuck:
@@ -198,7 +198,7 @@ func (m *Mender) ask(w *want, waiting blocked) bool {
 		dm.with(func() { dm.health.Found++ })
 		m.repair(w.id, l.value, "this member")
 		return false
-	case !l.needed && !l.unknown && w.since != 0 && m.in.Now >= w.since+raft.Time(Patience):
+	case !l.needed && !l.unknown && w.since != 0 && m.in.Now >= w.since+raft.Time(Timeout):
 		dm.end(w.id, false)
 		return false
 	}
@@ -221,7 +221,7 @@ func (m *Mender) ask(w *want, waiting blocked) bool {
 }
 
 // conclude acts on the answers for a value, and reports whether it is lost.
-func (m *Mender) conclude(w *want, waiting blocked) bool {
+func (m *Repairer) conclude(w *want, waiting blocked) bool {
 	now, s := m.in.Now, m.in.Status
 	if w.since == 0 || now < w.since+raft.Time(settleAfter) {
 		return false
@@ -232,7 +232,7 @@ func (m *Mender) conclude(w *want, waiting blocked) bool {
 		v = verdict{}
 	}
 	v.lost = v.lost && !w.found
-	late, warn := now >= w.since+raft.Time(Patience), false
+	late, warn := now >= w.since+raft.Time(Timeout), false
 	m.d.damage.with(func() {
 		w.awaited = unheard
 		if w.noCopy, warn = v.noCopy, late && !w.over && w.needed && len(unheard) > 0; late {
@@ -253,7 +253,7 @@ func (m *Mender) conclude(w *want, waiting blocked) bool {
 }
 
 // followLosses logs the values that are newly recorded as lost, and looks for them once more.
-func (m *Mender) followLosses() {
+func (m *Repairer) followLosses() {
 	lost, was := m.d.damage.lost.Load(), m.lost
 	if lost == was {
 		return
@@ -284,15 +284,15 @@ func fits(l *store.Loss) bool {
 	return size < lossBytes
 }
 
-func (m *Mender) propose(l *store.Loss) {
+func (m *Repairer) propose(l *store.Loss) {
 	if len(l.IDs) > 0 {
 		m.out.Commands = append(m.out.Commands, store.EncodeLoss(nil, l))
 	}
 }
 
-func (m *Mender) wakeAt(t raft.Time) { m.out.Wake = min(m.out.Wake, t) }
+func (m *Repairer) wakeAt(t raft.Time) { m.out.Wake = min(m.out.Wake, t) }
 
-func (m *Mender) note(grave bool, text string, details ...any) {
+func (m *Repairer) note(grave bool, text string, details ...any) {
 	if m.in.Now >= m.notesAt+raft.Time(raft.Second) {
 		m.notes, m.notesAt = 0, m.in.Now
 	}

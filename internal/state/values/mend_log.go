@@ -6,10 +6,10 @@ import (
 )
 
 // A value that was put since the last snapshot is also in the log. The next snapshot would discard that copy, so
-// the Mender searches the log before there is a verdict. It does so only if the first request has brought no copy.
+// the Repairer searches the log before there is a verdict. It does so only if the first request has brought no copy.
 
 // askForLog asks for the commands in this member's log.
-func (m *Mender) askForLog() {
+func (m *Repairer) askForLog() {
 	if m.in.Now >= m.logAt {
 		m.logAt = m.in.Now + raft.Time(askEvery)
 		m.out.Send = append(m.out.Send, raft.Message{To: m.in.Status.Self})
@@ -17,7 +17,7 @@ func (m *Mender) askForLog() {
 }
 
 // searchLog repairs the values that some commands put.
-func (m *Mender) searchLog(commands []raft.Entry) {
+func (m *Repairer) searchLog(commands []raft.Entry) {
 	dm, byKey := &m.d.damage, map[string][]*want{}
 	dm.with(func() {
 		for id, w := range dm.wants {

@@ -25,10 +25,10 @@ func TestMend_TakesOnlyAnIntactCopy(t *testing.T) {
 		t.Fatal("the damaged value is served")
 	}
 	status := raft.Status{Self: 1, Config: raft.Configuration{Members: []raft.Member{{ID: 1}, {ID: 2, Level: raft.LevelNow}}, Voters: []raft.NodeID{1, 2}}}
-	mender := m.NewMender()
+	repairer := m.NewRepairer()
 	for repaired, data := range [][]byte{wrong, intact} {
 		reply := raft.Message{From: 2, Value: &raft.Value{ID: id, Reply: true, Data: data}}
-		mender.Mend(replica.MendInput{Now: 1, Status: &status, Received: []raft.Message{reply}, View: func(f func()) { f() }})
+		repairer.Mend(replica.MendInput{Now: 1, Status: &status, Received: []raft.Message{reply}, View: func(f func()) { f() }})
 		if h := m.Health(); h.Repaired != uint64(repaired) || h.Damaged != 1-repaired {
 			t.Fatalf("after answer %d: %+v", repaired+1, h)
 		}
@@ -50,9 +50,9 @@ func TestMend_AwaitsOnlyTheSilent(t *testing.T) {
 	for _, id := range status.Config.Voters {
 		status.Config.Members = append(status.Config.Members, raft.Member{ID: id, Name: fmt.Sprint("n", uint64(id)), Level: raft.LevelNow})
 	}
-	mender, in := m.NewMender(), replica.MendInput{Now: 1, Status: &status, View: func(f func()) { f() }}
+	repairer, in := m.NewRepairer(), replica.MendInput{Now: 1, Status: &status, View: func(f func()) { f() }}
 	step := func(answering raft.NodeID) string {
-		sent := mender.Mend(in).Send
+		sent := repairer.Mend(in).Send
 		in.Now, in.Received = in.Now+raft.Time(askEvery/2), nil
 		for _, request := range sent {
 			if request.To == answering {
@@ -91,11 +91,11 @@ func TestMend_FindsACopyInTheLog(t *testing.T) {
 		log = append(log, raft.Entry{Data: store.EncodePut(nil, &store.Put{Key: []byte("a"), Value: value})})
 	}
 	alone := raft.Configuration{Members: []raft.Member{{ID: 1, Level: raft.LevelNow}}, Voters: []raft.NodeID{1}}
-	mender := m.NewMender()
+	repairer := m.NewRepairer()
 	in := replica.MendInput{Now: 1, Status: &raft.Status{Self: 1, Config: alone}, View: func(f func()) { f() }}
-	mender.Mend(in)
+	repairer.Mend(in)
 	in.Received = []raft.Message{{From: 1, Append: raft.Append{Entries: log}}}
-	mender.Mend(in)
+	repairer.Mend(in)
 	got, err := m.Get(id)
 	m.ok(err)
 	if !bytes.Equal(got, intact) {

@@ -57,7 +57,7 @@ type Cached interface {
 	Uncache(name string) int64
 }
 
-// scrub is the state of a Mender's scrubs.
+// scrub is the state of a Repairer's scrubs.
 type scrub struct {
 	begun    bool // there was a call of Mend
 	running  bool
@@ -80,7 +80,7 @@ func (d *Disk) ScrubEvery(every raft.Duration) { d.scrubEvery = every }
 func (d *Disk) FileDamaged() { d.damage.with(func() { d.damage.health.DamagedSnapshots++ }) }
 
 // continueScrub begins a scrub or takes a step, if that is due.
-func (m *Mender) continueScrub() {
+func (m *Repairer) continueScrub() {
 	s, dm, now := &m.scrub, &m.d.damage, m.in.Now
 	if !s.begun {
 		s.begun, s.nextAt = true, m.after(min(m.d.scrubEvery, scrubFirst))
@@ -104,7 +104,7 @@ func (m *Mender) continueScrub() {
 }
 
 // after returns the time after an interval between scrubs, which is never if that is 0.
-func (m *Mender) after(interval raft.Duration) raft.Time {
+func (m *Repairer) after(interval raft.Duration) raft.Time {
 	if interval == 0 {
 		return raft.Never
 	}
@@ -120,7 +120,7 @@ func (d *Disk) faults() uint64 {
 }
 
 // noteFaults counts the findings of the engine, and reports whether there may be damage that is not known yet.
-func (m *Mender) noteFaults() (suspect bool) {
+func (m *Repairer) noteFaults() (suspect bool) {
 	dm, faults := &m.d.damage, m.d.faults()
 	dm.with(func() {
 		dm.suspect, dm.health.Faults = dm.suspect || faults != dm.health.Faults, faults
@@ -129,7 +129,7 @@ func (m *Mender) noteFaults() (suspect bool) {
 	return suspect
 }
 
-func (m *Mender) beginScrub(hurried bool) {
+func (m *Repairer) beginScrub(hurried bool) {
 	s, dm := &m.scrub, &m.d.damage
 	s.running, s.hurried, s.cursor, s.stepAt, s.nextAt = true, hurried, store.ValueCursor{}, m.in.Now, m.after(m.d.scrubEvery)
 	m.in.View(func() { s.restores = m.d.restores })
@@ -146,7 +146,7 @@ func (m *Mender) beginScrub(hurried bool) {
 }
 
 // uncache drops the next files from the cache, and reports whether that has taken a whole step.
-func (m *Mender) uncache() bool {
+func (m *Repairer) uncache() bool {
 	s, read := &m.scrub, int64(0)
 	for ; len(s.cached) > 0 && read < stepBytes; s.cached = s.cached[1:] {
 		read += m.d.engine.(Cached).Uncache(s.cached[0])
@@ -159,7 +159,7 @@ func (m *Mender) uncache() bool {
 }
 
 // rest puts the next step off by the price of the last one.
-func (m *Mender) rest(price raft.Duration) {
+func (m *Repairer) rest(price raft.Duration) {
 	s := &m.scrub
 	if s.hurried {
 		price /= hurriedPart
@@ -174,7 +174,7 @@ type sample struct {
 }
 
 // step reads the next values.
-func (m *Mender) step() {
+func (m *Repairer) step() {
 	s, d := &m.scrub, m.d
 	var samples []sample
 	var hold Hold
@@ -212,7 +212,7 @@ func (m *Mender) step() {
 }
 
 // verify reads a value, and reports whether the engine could tell if it has it.
-func (m *Mender) verify(x sample, found *store.Loss) bool {
+func (m *Repairer) verify(x sample, found *store.Loss) bool {
 	_, err := m.d.read(x.id)
 	switch dm := &m.d.damage; {
 	case err != nil && err != errMismatch && err != ErrMissing:
@@ -234,7 +234,7 @@ func (m *Mender) verify(x sample, found *store.Loss) bool {
 }
 
 // endScrub ends a scrub of a store that is compacted at a revision.
-func (m *Mender) endScrub(compacted store.Revision) {
+func (m *Repairer) endScrub(compacted store.Revision) {
 	s, d := &m.scrub, m.d
 	s.running, s.stepAt, m.out.Snapshot = false, m.in.Now+raft.Time(hurriedRest), true
 	s.nextAt = max(s.nextAt, s.stepAt)
@@ -247,7 +247,7 @@ func (m *Mender) endScrub(compacted store.Revision) {
 
 // dropSetAside removes the files that the engine has set aside, once nothing can need them. An older
 // snapshot or a slow reader may need values that the scrub has not moved.
-func (m *Mender) dropSetAside() {
+func (m *Repairer) dropSetAside() {
 	s := &m.scrub
 	switch {
 	case !s.dropping:

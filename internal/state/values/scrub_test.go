@@ -10,12 +10,12 @@ import (
 	"veche/raft"
 )
 
-// alone runs the Mender of a cluster's only member until a time, and applies what it proposes.
-func (m *member) alone(mender replica.Mender, from, to raft.Duration) (snapshots int) {
+// alone runs the Repairer of a cluster's only member until a time, and applies what it proposes.
+func (m *member) alone(repairer replica.Repairer, from, to raft.Duration) (snapshots int) {
 	status := raft.Status{Self: 1, Config: raft.Configuration{Members: []raft.Member{{ID: 1}}, Voters: []raft.NodeID{1}}}
 	var log []raft.Message // it has no entries
 	for now := raft.Time(from); now < raft.Time(to); {
-		out := mender.Mend(replica.MendInput{Now: now, Status: &status, Received: log, View: func(f func()) { f() }})
+		out := repairer.Mend(replica.MendInput{Now: now, Status: &status, Received: log, View: func(f func()) { f() }})
 		log = make([]raft.Message, len(out.Send))
 		for _, command := range out.Commands {
 			m.ok(m.store.Apply(command).Err)
@@ -43,11 +43,11 @@ func TestScrub_FindsWhatNothingReads(t *testing.T) {
 	for _, id := range []store.ValueID{ids[0], ids[2], ids[4]} {
 		m.engine.Damage(id, bytes.Equal(id, ids[4]))
 	}
-	mender := m.NewMender()
-	if m.alone(mender, 1, scrubFirst); m.Health().Scrubbed != 0 {
+	repairer := m.NewRepairer()
+	if m.alone(repairer, 1, scrubFirst); m.Health().Scrubbed != 0 {
 		t.Fatal("it scrubs at once after the start")
 	}
-	snapshots := m.alone(mender, scrubFirst, 2*scrubFirst)
+	snapshots := m.alone(repairer, scrubFirst, 2*scrubFirst)
 	if lost := m.store.Lost(); lost.Len() != 2 || !lost.Has(ids[2]) || !lost.Has(ids[4]) || snapshots == 0 || m.stopped != nil {
 		t.Errorf("lost: %v; %d snapshots are verified; it stops with %v", lost.IDs(), snapshots, m.stopped)
 	}
@@ -60,12 +60,12 @@ func TestScrub_KeepsItsPace(t *testing.T) {
 	for k := range count {
 		m.put("k" + strconv.Itoa(k))
 	}
-	mender := m.NewMender()
-	m.alone(mender, 1, scrubFirst+10*raft.Second)
+	repairer := m.NewRepairer()
+	m.alone(repairer, 1, scrubFirst+10*raft.Second)
 	if h := m.Health(); !h.Scrubbing || h.ScrubDone < 250*1000 || h.ScrubDone > 650*1000 || h.ScrubTotal != count*1000 {
 		t.Errorf("after 10 s: %+v", h)
 	}
-	m.alone(mender, scrubFirst+10*raft.Second, ScrubEvery+2*scrubFirst)
+	m.alone(repairer, scrubFirst+10*raft.Second, ScrubEvery+2*scrubFirst)
 	if h := m.Health(); h.Scrubbing || h.Scrubs != 2 || h.Scrubbed != 2*count*1000 {
 		t.Errorf("after one period: %+v", h)
 	}
@@ -107,11 +107,11 @@ func TestScrub_UncachesFirst(t *testing.T) {
 	files := &cachedFiles{Memory: m.engine}
 	m.Disk.engine = files
 	m.put("k")
-	mender := m.NewMender()
-	if m.alone(mender, 1, scrubFirst+15*raft.Second); files.dropped != "ab" || m.Health().Scrubbed != 0 {
+	repairer := m.NewRepairer()
+	if m.alone(repairer, 1, scrubFirst+15*raft.Second); files.dropped != "ab" || m.Health().Scrubbed != 0 {
 		t.Errorf("after 15 s, %q are dropped: %+v", files.dropped, m.Health())
 	}
-	if m.alone(mender, scrubFirst+15*raft.Second, 2*scrubFirst); files.dropped != "abc" || m.Health().Scrubs != 1 {
+	if m.alone(repairer, scrubFirst+15*raft.Second, 2*scrubFirst); files.dropped != "abc" || m.Health().Scrubs != 1 {
 		t.Errorf("in the end, %q are dropped: %+v", files.dropped, m.Health())
 	}
 }

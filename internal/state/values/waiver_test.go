@@ -27,10 +27,10 @@ func TestWaiver_OutlastsARestart(t *testing.T) {
 	}
 	status := raft.Status{Self: 1, Role: raft.Leader,
 		Config: raft.Configuration{Members: []raft.Member{{ID: 1}, {ID: 2, Level: raft.LevelNow}}, Voters: []raft.NodeID{1, 2}}}
-	mender := m.NewMender()
+	repairer := m.NewRepairer()
 	for second, stuck := range []raft.Index{0, 0, 0, 7} {
 		log, reply := raft.Message{From: 1}, raft.Message{From: 2, Value: &raft.Value{ID: id, Reply: true, Data: value, Stuck: stuck}}
-		out := mender.Mend(replica.MendInput{Now: raft.Time(second+1) * raft.Time(raft.Second), Status: &status,
+		out := repairer.Mend(replica.MendInput{Now: raft.Time(second+1) * raft.Time(raft.Second), Status: &status,
 			Received: []raft.Message{log, reply}, View: func(f func()) { f() }})
 		if out.Skip != stuck || len(out.Commands) != 0 {
 			t.Fatalf("the other member has given up entry %d, and it skips %d and proposes %d commands", stuck, out.Skip, len(out.Commands))

@@ -15,7 +15,7 @@ const (
 	Open   Verb = 1 + iota // a session: Session, Timeout, Hash, Spare
 	Attach                 // a new connection to one: Session, Timeout, Hash, Zxid
 	Keep                   // sessions alive: Sessions
-	Write                  // Holder, Time, Who, Requests
+	Write                  // Owner, Time, Who, Requests
 	Reap                   // containers: Zxid
 	Expire                 // nodes with a TTL: Zxid, Paths
 )
@@ -23,7 +23,7 @@ const (
 // A Command is a replicated command for the tree. It is encoded like a record of the wire, with its verb first.
 type Command struct {
 	Verb Verb
-	Holder
+	Owner
 	Timeout  int64 // in milliseconds
 	Hash     [32]byte
 	Zxid     int64
@@ -118,10 +118,10 @@ func Decode(b []byte) *Command {
 	return c
 }
 
-// WriterOf returns the Holder of an encoded Write without decoding the rest, and false for another command.
-func WriterOf(encoded []byte) (Holder, bool) {
+// WriterOf returns the Owner of an encoded Write without decoding the rest, and false for another command.
+func WriterOf(encoded []byte) (Owner, bool) {
 	r := zkwire.Reader{Rest: encoded}
-	verb, h := Verb(r.Int()), Holder{r.Long(), r.Long()}
+	verb, h := Verb(r.Int()), Owner{r.Long(), r.Long()}
 	return h, verb == Write && !r.Bad
 }
 

@@ -15,8 +15,8 @@ type Session struct {
 	Hash [32]byte
 }
 
-// A Holder is the connection with which a session had an attachment.
-type Holder struct{ Session, Attachment int64 }
+// An Owner is the connection with which a session had an attachment.
+type Owner struct{ Session, Attachment int64 }
 
 // Session returns a session, and whether it exists. It accepts nil.
 func (t *Tree) Session(id int64) (Session, bool) {
@@ -27,7 +27,7 @@ func (t *Tree) Session(id int64) (Session, bool) {
 }
 
 // Holds reports whether a connection is the latest of a session that exists.
-func (t *Tree) Holds(h Holder) bool {
+func (t *Tree) Holds(h Owner) bool {
 	s, found := t.Session(h.Session)
 	return found && s.Attachment == h.Attachment
 }

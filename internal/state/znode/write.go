@@ -53,7 +53,7 @@ func (t *Tree) TakeOutcome() (o *Outcome) {
 // Write executes the requests of a Write in order, each with a zxid of its own, and answers them if that is
 // wanted. It does nothing, and returns false, unless the command's connection still holds its session.
 func (t *Tree) Write(c *Command, answer bool) bool {
-	if !t.Holds(c.Holder) {
+	if !t.Holds(c.Owner) {
 		return false
 	}
 	w := zkwire.Writer{Limit: 1} // which keeps nothing

@@ -8,7 +8,7 @@
 //
 // Here the candidate d replaces the voter a:
 //
-//	d asks the leader again and again, which thus knows it as a spare        office.go
+//	d asks the leader again and again, which thus knows it as a spare        peer_table.go
 //	a is told to end, and says in its Status that it wants to Retire         leave.go
 //	the leader adds the spare on the best machine as a learner               upkeep.go, spread.go
 //	d finds its CandidateID in the leader's View, and starts a member        node.go

@@ -30,7 +30,7 @@ func (n *Node) Awaits(now Time, d Departure) string {
 	if n.Seat == nil {
 		return ""
 	}
-	recent := now-n.Office.viewed < GatherTime // spares have yet to report, and removed voters to learn of it
+	recent := now-n.PeerTable.viewed < GatherTime // spares have yet to report, and removed voters to learn of it
 	removable := !n.Last() || recent || len(n.spares()) > 0
 	need := n.neededFor(now)
 	lingers := need != "" && !d.Hasty && n.Led(now) && !n.dispensable(now)
@@ -56,7 +56,7 @@ func (n *Node) Removed() bool {
 // Strands reports whether the candidate is the last voter, while others want to stay. Its end is then that of their cluster.
 func (n *Node) Strands(now Time) bool {
 	return n.Leads() && slices.Equal(n.Member.Config.Voters, []raft.NodeID{n.Member.Self}) &&
-		n.sees(now, func(s Sighting) bool { return s.Wish == Stay })
+		n.sees(now, func(s LastSeen) bool { return s.DesiredRole == Stay })
 }
 
 // Farewell returns whom a candidate tells that it leaves, so that they neither choose it nor wait for it.
@@ -79,7 +79,7 @@ func (n *Node) neededFor(now Time) string {
 	starts := func(id raft.NodeID) bool { // a candidate sends no Status while it starts its member
 		return id != n.Member.Self && n.maySucceed(AddressOf(&n.Member.Config, id))
 	}
-	for addr, s := range n.Sightings {
+	for addr, s := range n.LastSeen {
 		if now-s.At <= ContactMax && n.maySucceed(addr) {
 			return ForSuccessor
 		}
@@ -87,7 +87,7 @@ func (n *Node) neededFor(now Time) string {
 	switch {
 	case slices.ContainsFunc(n.Member.Config.Learners, starts):
 		return ForSuccessor
-	case n.sees(now, func(s Sighting) bool { return s.Wish == Retire }):
+	case n.sees(now, func(s LastSeen) bool { return s.DesiredRole == Retire }):
 		return ForJobs
 	case n.source.Expects(now):
 		return ForNewcomer
@@ -97,16 +97,16 @@ func (n *Node) neededFor(now Time) string {
 
 // maySucceed reports whether nothing is known to keep the candidate at an address from taking a vote.
 func (n *Node) maySucceed(addr string) bool {
-	s := n.Sightings[addr]
-	return s.Wish == Stay && !s.Client && n.Office.Unreached[addr] == ""
+	s := n.LastSeen[addr]
+	return s.DesiredRole == Stay && !s.Client && n.PeerTable.Unreached[addr] == ""
 }
 
 // dispensable reports whether the other voters that run and want to stay are a majority.
 // During a change they may still have the earlier members. After one, the leader's removal is next, and gets its
 // usual time.
 func (n *Node) dispensable(now Time) bool {
-	changing := n.Member.ConfigIndex > n.Member.Commit || now-n.Office.viewed < HandoverMax
+	changing := n.Member.ConfigIndex > n.Member.Commit || now-n.PeerTable.viewed < HandoverMax
 	return !changing && n.Member.Config.Majority(func(id raft.NodeID) bool {
-		return n.sees(now, func(s Sighting) bool { return s.ID == CandidateID(id) && s.Wish == Stay })
+		return n.sees(now, func(s LastSeen) bool { return s.ID == CandidateID(id) && s.DesiredRole == Stay })
 	})
 }

@@ -24,15 +24,15 @@ func TestFarewell_ReachesWhomASearchHasAsked(t *testing.T) {
 // Goal: a leader does not choose a spare whose farewell it got before it led.
 // Method: a voter is silent, and an older Status of the spare arrives late.
 func TestFarewell_CountsForALaterLeader(t *testing.T) {
-	for _, wish := range []Wish{Stay, Leave} {
+	for _, desiredRole := range []DesiredRole{Stay, Leave} {
 		leader, spare := voterAt("c", 31), nodeAt("d", 100)
 		spare.Ended(1, false)
 		older := spare.Status(400)
-		spare.Wants(wish)
+		spare.Wants(desiredRole)
 		leader.hear(400, new(spare.Status(400)))
 		leading(leading(leader, 500, 400, 400), 2000, 400, 2000).hear(2000, &older)
-		if changes := leader.Upkeep(2000); (changes != nil) != (wish == Stay) {
-			t.Errorf("after the wish %d, the leader does %v", wish, changes)
+		if changes := leader.Upkeep(2000); (changes != nil) != (desiredRole == Stay) {
+			t.Errorf("with the desired role %d, the leader does %v", desiredRole, changes)
 		}
 	}
 }
@@ -42,7 +42,7 @@ func TestFarewell_CountsForALaterLeader(t *testing.T) {
 func TestAwaits(t *testing.T) {
 	type events []func(*Node)
 	hearsAgo := func(ago Time, c *Status) func(*Node) { return func(n *Node) { n.hear(present-ago, c) } }
-	hears := func(addr string, w Wish) func(*Node) { return hearsAgo(0, statusAt(addr, w)) }
+	hears := func(addr string, w DesiredRole) func(*Node) { return hearsAgo(0, statusAt(addr, w)) }
 	changed := func(ago Time, voters string) func(*Node) {
 		return func(n *Node) { n.View().Index--; presides(presides(n, present-ago, voters, 0), present, voters, 0) }
 	}
@@ -98,7 +98,7 @@ func TestAwaits(t *testing.T) {
 }
 
 // Goal: the next leader knows of a spare that has told only this one of its end.
-func TestSightings_OutlastTheLeader(t *testing.T) {
+func TestLastSeen_OutlastTheLeader(t *testing.T) {
 	leader, next := leading(nil, present, present, present), voterAt("a", 11)
 	leader.hear(present, statusAt("d", Leave))
 	before := next.maySucceed("d")

@@ -23,12 +23,12 @@ const (
 	GatherTime Time = 300
 	// successorMax is how long a voter that leaves keeps its vote while a successor catches up. It is half of HandoverMax.
 	successorMax Time = 2000
-	// Patience is how long a new cluster, a majority that has met again, or a new member may take to serve.
-	Patience Time = 10_000
+	// Timeout is how long a new cluster, a majority that has met again, or a new member may take to serve.
+	Timeout Time = 10_000
 	// restTime is how long a candidate whose member has failed does not run another one.
 	restTime Time = 10_000
-	// A candidate that has lost a Seat is Shy for shyMin, and four times as long after each further loss, up to shyMax.
-	shyMin, shyMax Time = 30_000, 8 * 3_600_000
+	// A candidate that has lost a Seat is BackingOff for backoffMin, and four times as long after each further loss, up to backoffMax.
+	backoffMin, backoffMax Time = 30_000, 8 * 3_600_000
 	// huddleMax is for how long a majority on one machine may be a step of a deploy, once the newcomers may vote.
 	huddleMax Time = 60_000
 

@@ -29,20 +29,20 @@ type Facts struct {
 	Trouble  string // why it has found no leader
 
 	// Only the Node sets the rest.
-	ID      CandidateID
-	Started Time
-	Wish    Wish
-	Ailment string // why it would be a poor voter, or ""
-	Machine string
+	ID          CandidateID
+	Started     Time
+	DesiredRole DesiredRole
+	Ailment     string // why it would be a poor voter, or ""
+	Machine     string
 
-	Seat   *Seat // nil unless it is a member
-	Begun  Time  // when it took the Seat as a founder
-	Member Local // the latest state of its member
-	Office Office
+	Seat      *Seat // nil unless it is a member
+	Begun     Time  // when it took the Seat as a founder
+	Member    Local // the latest state of its member
+	PeerTable PeerTable
 
 	Heard     Time                // when the leader's latest Status arrived
 	Followers int                 // Crowd in that Status
-	Sightings map[string]Sighting // of the others, by address
+	LastSeen  map[string]LastSeen // of the others, by address
 }
 
 // A Node is what one candidate decides beside its Source. Its methods record what has happened. After each of them
@@ -69,14 +69,14 @@ type Node struct {
 
 // NewNode returns a candidate that has just begun to listen. first must be random, and not 0.
 func NewNode(s Settings, source Source, first CandidateID, now Time) *Node {
-	return &Node{Settings: s, source: source, Facts: Facts{ID: first, Started: now, Sightings: map[string]Sighting{}}}
+	return &Node{Settings: s, source: source, Facts: Facts{ID: first, Started: now, LastSeen: map[string]LastSeen{}}}
 }
 
 // Wants records that the candidate is about to end.
-func (n *Node) Wants(w Wish) { n.Wish = max(n.Wish, w) }
+func (n *Node) Wants(w DesiredRole) { n.DesiredRole = max(n.DesiredRole, w) }
 
-// Ails records why the candidate would be a poor voter at present, or "".
-func (n *Node) Ails(why string) { n.Ailment = why }
+// Unhealthy records why the candidate would be a poor voter at present, or "".
+func (n *Node) Unhealthy(why string) { n.Ailment = why }
 
 // able reports whether the candidate may get a Seat. It stays so for as long as it keeps its CandidateID.
 func (n *Node) able(now Time) bool {
@@ -100,7 +100,7 @@ func (n *Node) Unseat() {
 // Reserve drops the Seat, and takes a CandidateID that is kept for a founding.
 func (n *Node) Reserve(id CandidateID) {
 	n.ID = id
-	n.Seat, n.Member, n.Office, n.guest = nil, Local{}, Office{}, false
+	n.Seat, n.Member, n.PeerTable, n.guest = nil, Local{}, PeerTable{}, false
 }
 
 // Found takes the Seat of a founder, whose cluster may serve from some time on.
@@ -116,10 +116,10 @@ func (n *Node) View() *View { return &n.view }
 func (n *Node) Status(now Time) Status {
 	c := Status{
 		Answer: Answer{ID: n.ID, Live: n.Live(now)}, Name: n.Name, Addr: n.Addr, Age: now - n.Started,
-		Able: n.able(now), Guest: n.guest, Settled: n.settled, Wish: n.Wish,
-		Ails:  n.Ailment != "",
-		Place: n.place(), Shy: n.voteBackoff.lasts(now), Revision: n.Revision,
-		View: n.view, Leads: n.Leads(), Crowd: len(n.Office.Reports),
+		Able: n.able(now), Guest: n.guest, Settled: n.settled, DesiredRole: n.DesiredRole,
+		Unhealthy: n.Ailment != "",
+		Place:     n.place(), BackingOff: n.voteBackoff.lasts(now), Revision: n.Revision,
+		View: n.view, Leads: n.Leads(), Crowd: len(n.PeerTable.Reports),
 	}
 	if n.Seat != nil {
 		if c.Voters, c.Outgoing = n.Member.Config.Voters, n.Member.Config.Outgoing; c.Voters == nil {
@@ -133,7 +133,7 @@ func (n *Node) Status(now Time) Status {
 // Live reports whether the candidate's cluster serves, or has just been founded.
 func (n *Node) Live(now Time) bool {
 	m := &n.Member
-	return n.Seat != nil && (m.Leader != 0 && m.Opened || !m.Opened && n.Begun != 0 && now < n.Begun+Patience)
+	return n.Seat != nil && (m.Leader != 0 && m.Opened || !m.Opened && n.Begun != 0 && now < n.Begun+Timeout)
 }
 
 // Led reports whether the candidate has recently heard from its leader, or leads.
@@ -161,9 +161,9 @@ func (n *Node) Current(c *Status) bool {
 // Answer returns the answer to a Status that Accept has recorded.
 func (n *Node) Answer(now Time, c *Status) Status {
 	a := n.Status(now)
-	a.Spare, a.Unreached = a.Leads && n.wholeWithout(now, c.ID), n.Office.Unreached[c.Addr]
+	a.Spare, a.Unreached = a.Leads && n.wholeWithout(now, c.ID), n.PeerTable.Unreached[c.Addr]
 	if _, member := n.Member.Config.Member(raft.NodeID(c.ID)); member && a.Leads {
-		a.Sightings = n.told(now)
+		a.LastSeen = n.told(now)
 	}
 	return a
 }
@@ -188,7 +188,7 @@ func (n *Node) Accept(now Time, c *Status, trusted bool) {
 		}
 	}
 	if n.Shares(&c.View) || c.View.Term == 0 {
-		n.Office.note(now, c)
+		n.PeerTable.note(now, c)
 	}
 	n.meet(now, c)
 }

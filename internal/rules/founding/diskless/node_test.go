@@ -88,7 +88,7 @@ func TestNode_ChoosesOnlyAFitSpare(t *testing.T) {
 			}
 			leader.Finish(Query{Purpose: Call}, []Reply{reply})
 		},
-		"no room": func(_, spare *Node, harmed bool) { spare.Ails(map[bool]string{true: "no room"}[harmed]) },
+		"no room": func(_, spare *Node, harmed bool) { spare.Unhealthy(map[bool]string{true: "no room"}[harmed]) },
 	} {
 		leader, spare := leading(leading(nil, 500, 400, 400), 2000, 400, 2000), nodeAt("d", 100)
 		spare.Ended(1, false)
@@ -114,11 +114,11 @@ func TestNode_ChoosesOnlyAFitSpare(t *testing.T) {
 }
 
 // Goal: a voter that lacks room gives its vote to a spare.
-func TestNode_ReplacesAVoterThatAils(t *testing.T) {
+func TestNode_ReplacesAVoterThatUnhealthy(t *testing.T) {
 	leader, spare, voter := leading(nil, 500, 400, 400), nodeAt("d", 100), voterAt("a", 11)
 	spare.Ended(1, false)
 	for _, why := range []string{"", "no room"} {
-		voter.Ails(why)
+		voter.Unhealthy(why)
 		leader.hear(500, new(spare.Status(500)))
 		leader.hear(500, new(voter.Status(500)))
 		if changes := leader.Upkeep(500); (changes == nil) != (why == "") {

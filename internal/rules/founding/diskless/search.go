@@ -24,15 +24,15 @@ type Query struct {
 
 // A Stamp changes when a Query is outdated, and when answers that wait must be sent.
 type Stamp struct {
-	Leader  string
-	leads   bool
-	cluster raft.ClusterID
-	term    raft.Term
-	index   raft.Index
-	id      CandidateID
-	wish    Wish
-	able    bool
-	news    News
+	Leader      string
+	leads       bool
+	cluster     raft.ClusterID
+	term        raft.Term
+	index       raft.Index
+	id          CandidateID
+	desiredRole DesiredRole
+	able        bool
+	news        News
 }
 
 // Outdated reports whether a Query that began at s is to be given up at a later Stamp.
@@ -46,7 +46,7 @@ func (s Stamp) Outdated(p Purpose, later Stamp) bool {
 // Stamp returns the present Stamp.
 func (n *Node) Stamp(now Time) Stamp {
 	return Stamp{
-		n.leader, n.Leads(), n.view.Cluster, n.view.Term, n.view.Index, n.ID, n.Wish,
+		n.leader, n.Leads(), n.view.Cluster, n.view.Term, n.view.Index, n.ID, n.DesiredRole,
 		n.able(now), n.source.News(),
 	}
 }
@@ -55,7 +55,7 @@ func (n *Node) Stamp(now Time) Stamp {
 func (n *Node) NextQuery() Query {
 	switch {
 	case n.Leads():
-		return Query{Purpose: Call, To: n.Office.newcomers()}
+		return Query{Purpose: Call, To: n.PeerTable.newcomers()}
 	case n.leader != "" && n.leader != n.Addr:
 		return Query{Purpose: Follow, To: []string{n.leader}}
 	}
@@ -92,8 +92,8 @@ func (n *Node) Finish(e Query, replies []Reply) {
 		n.Trouble = Silence(replies)
 	case Call:
 		for _, r := range replies {
-			if n.Office.called(r); r.Foreign || r.Distrusted {
-				n.record(r.Addr, Sighting{Wish: Leave, At: n.Heard}) // it has no use for this cluster
+			if n.PeerTable.called(r); r.Foreign || r.Distrusted {
+				n.record(r.Addr, LastSeen{DesiredRole: Leave, At: n.Heard}) // it has no use for this cluster
 			}
 		}
 	}

@@ -23,7 +23,7 @@ func TestSeat_IsTakenOnce(t *testing.T) {
 }
 
 // Goal: a leader shows no View of its own before the revision is raised, since stewards would take tokens from it.
-func TestOffice_BeginsOnceTheClusterIsOpened(t *testing.T) {
+func TestPeerTable_BeginsOnceTheClusterIsOpened(t *testing.T) {
 	for _, opened := range []bool{false, true} {
 		n, m := voterAt("c", 31), follower(31, configOf(abc...), 5)
 		m.Term, m.Role, m.Confirmed, m.Opened = 2, raft.Leader, true, opened

@@ -40,9 +40,9 @@ type News struct {
 
 // A Policy is what a Source asks of a leader.
 type Policy struct {
-	Size        int  // how many voters the cluster wants
-	Pairs       bool // of two candidates, both vote
-	DropsAiling bool // one of two voters that ails leaves even without a successor
+	Size           int  // how many voters the cluster wants
+	Pairs          bool // of two candidates, both vote
+	DropsUnhealthy bool // one of two voters that is unhealthy leaves even without a successor
 
 	Epoch raft.NodeID // for the View
 }

@@ -112,7 +112,7 @@ func presides(n *Node, now Time, members string, learners int) *Node {
 
 // statusAt returns the Status of a follower that cannot vote yet.
 // Its CandidateID is the id that its address has in configOf.
-func statusAt(addr string, w Wish) *Status {
-	return &Status{Answer: Answer{ID: CandidateID(addr[0]-'a')*10 + 11}, Addr: addr, Wish: w, Guest: true,
+func statusAt(addr string, w DesiredRole) *Status {
+	return &Status{Answer: Answer{ID: CandidateID(addr[0]-'a')*10 + 11}, Addr: addr, DesiredRole: w, Guest: true,
 		View: View{Cluster: cluster, Term: 1}}
 }

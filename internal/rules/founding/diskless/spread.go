@@ -21,7 +21,7 @@ func places(members []sitter, except raft.NodeID) (all []Place) {
 // Each is the first that has the least overlap with the members that stay, and with those before it.
 func (n *Node) successors(members []sitter, spares []raft.Member) (chosen []raft.Member) {
 	spares, taken := slices.Clone(spares), places(members, 0)
-	placeOf := func(m raft.Member) Place { return n.Office.Reports[CandidateID(m.ID)].Place }
+	placeOf := func(m raft.Member) Place { return n.PeerTable.Reports[CandidateID(m.ID)].Place }
 	for len(spares) > 0 && len(chosen) < n.source.Policy().Size {
 		best := slices.MinFunc(spares, func(a, b raft.Member) int {
 			return placeOf(a).among(taken).compare(placeOf(b).among(taken))
@@ -44,7 +44,7 @@ func (n *Node) spread(now Time, members []sitter, spares []raft.Member) (next []
 		spares = nil
 	}
 	for _, s := range members {
-		if !s.votes && s.placed && s.wish == Stay && !s.overdue {
+		if !s.votes && s.placed && s.desiredRole == Stay && !s.overdue {
 			spares = append(spares, raft.Member{ID: s.id})
 		}
 	}
@@ -54,7 +54,7 @@ func (n *Node) spread(now Time, members []sitter, spares []raft.Member) (next []
 	case from == 0:
 		return nil, false
 	case !n.gathered(now): // a better spare may report
-	case !n.answeredSince(now, n.Office.Reports[CandidateID(to.ID)].first):
+	case !n.answeredSince(now, n.PeerTable.Reports[CandidateID(to.ID)].first):
 		// A new voter is ready, and must not hide a killed one.
 	case learner < 0:
 		next = []raft.Change{{Kind: raft.ChangeAddLearner, Member: to}}
@@ -70,8 +70,8 @@ func (n *Node) bestMove(voters []sitter, candidates []raft.Member) (from raft.No
 	for _, v := range voters {
 		others := places(voters, v.id)
 		for _, m := range candidates {
-			r := n.Office.Reports[CandidateID(m.ID)]
-			if r.Shy {
+			r := n.PeerTable.Reports[CandidateID(m.ID)]
+			if r.BackingOff {
 				continue // it might lose the vote again
 			}
 			if g := gain(v.place, r.Place, others); g.compare(best) > 0 {
@@ -109,10 +109,10 @@ func (s *voteBackoff) begin(now Time) {
 	if !s.lost {
 		return
 	}
-	if now-s.until > shyMax {
+	if now-s.until > backoffMax {
 		s.span = 0
 	}
-	s.span = min(max(4*s.span, shyMin), shyMax)
+	s.span = min(max(4*s.span, backoffMin), backoffMax)
 	s.lost, s.until = false, now+s.span
 }
 
@@ -123,10 +123,10 @@ func (s *voteBackoff) lasts(now Time) bool { return s.lost || now < s.until }
 func (n *Node) Huddled(now Time) []raft.NodeID {
 	voters := n.majorityOnOneMachine()
 	if voters == nil || !n.Leads() {
-		n.Office.huddled = 0
+		n.PeerTable.huddled = 0
 		return nil
 	}
-	if n.Office.huddled = cmp.Or(n.Office.huddled, now); now-n.Office.huddled < huddleMax {
+	if n.PeerTable.huddled = cmp.Or(n.PeerTable.huddled, now); now-n.PeerTable.huddled < huddleMax {
 		return nil
 	}
 	return voters
@@ -135,7 +135,7 @@ func (n *Node) Huddled(now Time) []raft.NodeID {
 // majorityOnOneMachine returns the voters of such a majority, unless no candidate names another machine.
 func (n *Node) majorityOnOneMachine() []raft.NodeID {
 	several := false
-	for _, r := range n.Office.Reports {
+	for _, r := range n.PeerTable.Reports {
 		several = several || r.Place.Machine != "" && r.Place.Machine != n.Machine
 	}
 	if !several {
@@ -143,7 +143,7 @@ func (n *Node) majorityOnOneMachine() []raft.NodeID {
 	}
 	on := map[string][]raft.NodeID{n.Machine: {n.Member.Self}}
 	for _, id := range n.Member.Config.Voters {
-		if r := n.Office.Reports[CandidateID(id)]; r != nil && id != n.Member.Self {
+		if r := n.PeerTable.Reports[CandidateID(id)]; r != nil && id != n.Member.Self {
 			on[r.Place.Machine] = append(on[r.Place.Machine], id)
 		}
 	}

@@ -23,12 +23,12 @@ func placeIn(word string) Place {
 }
 
 // placed returns a leader that has heard of one candidate for each word, from a on. A word is a Place, and
-// s is shy, x leaves, and ? has not reported.
+// s backs off, x leaves, and ? has not reported.
 func placed(members string, learners int, words string) *Node {
 	n := presides(presides(voterAt("a", 11), present-GatherTime, members, learners), present, members, learners)
 	for k, word := range strings.Fields(words) {
-		c := statusAt(string(rune('a'+k)), map[bool]Wish{true: Leave}[strings.Contains(word, "x")])
-		c.Able, c.Place, c.Shy = true, placeIn(word), strings.Contains(word, "s")
+		c := statusAt(string(rune('a'+k)), map[bool]DesiredRole{true: Leave}[strings.Contains(word, "x")])
+		c.Able, c.Place, c.BackingOff = true, placeIn(word), strings.Contains(word, "s")
 		if k == 0 {
 			n.Zone = c.Place.Zone
 			n.RunsOn(c.Place.Machine)
@@ -60,7 +60,7 @@ func TestSpread(t *testing.T) {
 		{"a voter names no place", "abc", 0, "1 - 2 3", ""},
 		{"beside such a voter", "abc", 0, "1 - 1 3", "add d"},
 		{"a voter has not reported", "abc", 0, "1 ? 1 3", ""},
-		{"a shy spare", "abc", 0, "1 1 2 3s", ""},
+		{"a spare that backs off", "abc", 0, "1 1 2 3s", ""},
 		{"a successor", "abc", 0, "1 2 3x 1 2 3s", "add f"},
 		{"two successors", "a", 0, "1 1 2 2 3", "add c add e"},
 		{"too many voters", "abcd", 0, "1 2 3 3", "remove c"},
@@ -97,13 +97,13 @@ func TestGain_LowersTheSum(t *testing.T) {
 	}
 }
 
-// Goal: a candidate that keeps losing its Seat is Shy for longer each time.
+// Goal: a candidate that keeps losing its Seat is BackingOff for longer each time.
 func TestVoteBackoff_Grows(t *testing.T) {
 	n, now := voterAt("a", 11), present
-	for _, span := range []Time{shyMin, 4 * shyMin, 16 * shyMin} {
+	for _, span := range []Time{backoffMin, 4 * backoffMin, 16 * backoffMin} {
 		n.Ended(now, false)
 		n.hear(now, leaderOf(5, configOf(abc...)))
-		if now += span; !n.Status(now-1).Shy || n.Status(now).Shy {
+		if now += span; !n.Status(now-1).BackingOff || n.Status(now).BackingOff {
 			t.Errorf("it is not Shy for %d ms: %+v", span, n.voteBackoff)
 		}
 	}

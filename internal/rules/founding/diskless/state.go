@@ -22,7 +22,7 @@ const (
 func (n *Node) State(now Time) (s State, why string) {
 	s, why = n.source.Readiness(now)
 	switch {
-	case n.Wish != Stay:
+	case n.DesiredRole != Stay:
 		return Ending, "this candidate is shutting down"
 	case now < n.restUntil:
 		return Stuck, "the voter of this candidate has failed"

@@ -17,31 +17,31 @@ type Answer struct {
 	Live bool        // its cluster has a leader, or a majority that can elect one
 }
 
-// A Wish says whether a candidate wants to be a voter.
-type Wish uint8
+// A DesiredRole says whether a candidate wants to be a voter.
+type DesiredRole uint8
 
-// The wishes. A candidate's Wish only grows.
+// The roles. A candidate's DesiredRole only grows.
 const (
-	Stay   Wish = iota
-	Retire      // it is about to end, and gives up its vote if another candidate can take it
-	Leave       // it gives up its vote in any case
+	Stay   DesiredRole = iota
+	Retire             // it is about to end, and gives up its vote if another candidate can take it
+	Leave              // it gives up its vote in any case
 )
 
 // A Status is what a candidate says of itself. Candidates talk only by exchanging Statuses.
 type Status struct {
 	Answer
-	Name    string
-	Addr    string // of its peer port; empty until it knows that
-	Age     Time
-	Able    bool // it may run a member now
-	Guest   bool // its CandidateID may become a member's id
-	Ails    bool // it lacks room or is stuck, and so votes only if no other candidate can
-	Settled bool // it has been ready
-	Wish    Wish
+	Name        string
+	Addr        string // of its peer port; empty until it knows that
+	Age         Time
+	Able        bool        // it may run a member now
+	Guest       bool        // its CandidateID may become a member's id
+	Unhealthy   bool        `json:"Ails"` // it lacks room or is stuck, and so votes only if no other candidate can
+	Settled     bool        // it has been ready
+	DesiredRole DesiredRole `json:"Wish"`
 
-	Place     Place
-	Shy       bool                // it has lately lost a Seat, and so gets none merely for its Place
-	Sightings map[string]Sighting // from a leader to a member
+	Place      Place
+	BackingOff bool                `json:"Shy"`       // it has lately lost a Seat, and so gets none merely for its Place
+	LastSeen   map[string]LastSeen `json:"Sightings"` // from a leader to a member
 
 	Voters   []raft.NodeID // of its member's latest configuration; nil if it has no member
 	Outgoing []raft.NodeID // the same, while that configuration is joint
@@ -117,7 +117,7 @@ type Reply struct {
 }
 
 // Fit reports whether the candidate of a Status would be a good founder.
-func (c *Status) Fit() bool { return c.Able && !c.Ails && c.Wish == Stay }
+func (c *Status) Fit() bool { return c.Able && !c.Unhealthy && c.DesiredRole == Stay }
 
 // IsMember reports whether the candidate of a Status is a member of the cluster that it uses.
 func (c *Status) IsMember() bool {

@@ -9,14 +9,14 @@ import (
 
 // A sitter is a member, as its leader sees it.
 type sitter struct {
-	id       raft.NodeID
-	votes    bool
-	caughtUp bool // a learner that may be promoted
-	silent   bool
-	overdue  bool // a learner that cannot be starting any more, or a voter that has wanted to leave for successorMax
-	wish     Wish
-	place    Place
-	placed   bool // it has told this leader its Place
+	id          raft.NodeID
+	votes       bool
+	caughtUp    bool // a learner that may be promoted
+	silent      bool
+	overdue     bool // a learner that cannot be starting any more, or a voter that has wanted to leave for successorMax
+	desiredRole DesiredRole
+	place       Place
+	placed      bool // it has told this leader its Place
 }
 
 // urgency orders the members by how soon they are to be removed. It is 0 for one that stays.
@@ -24,7 +24,7 @@ func (s sitter) urgency() int {
 	if s.silent {
 		return int(Leave) + 1
 	}
-	return int(s.wish)
+	return int(s.desiredRole)
 }
 
 // upkeep returns the next change that brings a cluster to size voters which stay, or nil. A voter is replaced by
@@ -40,7 +40,7 @@ func upkeep(members []sitter, spares []raft.Member, size int, mayShrink bool) []
 			voters, staying = append(voters, s), staying+rank(s.urgency() == 0)
 		case s.urgency() == 0:
 			learners = append(learners, s)
-		case s.wish == Stay && !s.overdue:
+		case s.desiredRole == Stay && !s.overdue:
 			late = append(late, s)
 		default:
 			useless = append(useless, s)
@@ -54,7 +54,7 @@ func upkeep(members []sitter, spares []raft.Member, size int, mayShrink bool) []
 	ready := slices.DeleteFunc(slices.Clone(learners), func(s sitter) bool { return !s.caughtUp })
 	ready = ready[:min(need, len(ready))]
 	surplus := voters[:max(0, len(voters)+len(ready)-size)]
-	leaves := slices.ContainsFunc(voters, func(s sitter) bool { return s.wish == Leave })
+	leaves := slices.ContainsFunc(voters, func(s sitter) bool { return s.desiredRole == Leave })
 	hurries := slices.ContainsFunc(voters, func(s sitter) bool { return s.overdue })
 
 	switch {

@@ -12,9 +12,9 @@ import (
 const (
 	// Grace is how long a majority waits for the other voters, whose files may be newer.
 	Grace = 2000 * raft.Millisecond
-	// patience is how long a member leaves the first ballot to each member before it. It grows with
+	// timeout is how long a member leaves the first ballot to each member before it. It grows with
 	// the rounds, up to roundsMax times, so that slow disks get through.
-	patience  = 1000 * raft.Millisecond
+	timeout   = 1000 * raft.Millisecond
 	roundsMax = 30
 )
 
@@ -185,7 +185,7 @@ func (m *Member) follow(voters []*State) (changed bool) {
 // prepare begins a ballot if it is this member's turn, and reports whether it has.
 func (m *Member) prepare(voters []*State, now raft.Time) bool {
 	turn := slices.Index(voters, &m.State)
-	wait := patience * raft.Duration(turn+int(min(m.Promised.Round, roundsMax)))
+	wait := timeout * raft.Duration(turn+int(min(m.Promised.Round, roundsMax)))
 	if len(voters) < len(m.Offer.Base.Config.Voters) {
 		wait += Grace
 	}

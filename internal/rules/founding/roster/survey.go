@@ -118,7 +118,7 @@ func (s *Survey) Obstacle() Obstacle {
 	return Obstacle{}
 }
 
-// timed reports whether the founder can outwait the recorded cluster, and so relies only on what pods answer.
+// timed reports whether the founder can wait out the recorded cluster, and so relies only on what pods answer.
 func (s *Survey) timed() bool { return s.Timeout != NoTimeout && s.Roster.Timed() }
 
 // Needs reports whether a pod must answer, since it may be part of a cluster that the Roster does not record.

@@ -50,7 +50,7 @@ func (e *timedExplorer) know(p int, t text) {
 		replaced = false
 	case at.claims && id(r.Epoch) == at.id:
 		floor := int32(r.Floor)
-		e.begin(p, reign{
+		e.begin(p, leadership{
 			epoch: at.id, floor: floor + 1, revision: floor + revisionMargin/2,
 			waits: r.Wait != 0 && e.mistake != servesAtOnce,
 		})
@@ -66,22 +66,22 @@ func (e *timedExplorer) know(p int, t text) {
 }
 
 // begin makes a candidate the only member of a new cluster.
-func (e *timedExplorer) begin(p int, c reign) {
+func (e *timedExplorer) begin(p int, c leadership) {
 	at := &e.pods[p]
 	c.members[p], c.now[p] = at.id, at.id
 	at.seat, at.fence, at.claims = c.epoch, 0, false
-	e.reigns[e.begun] = c
+	e.leaderships[e.begun] = c
 	e.begun++
 }
 
 // leadAlone lets the winner of a secession go on with its log. It gives the term of the old cluster a whole TTL.
 func (e *timedExplorer) leadAlone(p int) {
-	old := e.reignOf(p)
+	old := e.leadershipOf(p)
 	others := func(q int) bool { return q != p }
 	e.must(!isMajority(old.now, others) && !isMajority(old.next, others), entryLost)
 	e.note("a secession during a change", old.next != trio{})
 	e.note("a secession", true)
-	c := reign{epoch: e.pods[p].fence, floor: old.floor, revision: old.revision, served: true, promised: old.promised}
+	c := leadership{epoch: e.pods[p].fence, floor: old.floor, revision: old.revision, served: true, promised: old.promised}
 	old.promised = false
 	e.begin(p, c)
 }
@@ -153,9 +153,9 @@ func (e *timedExplorer) secede(p int) bool {
 }
 
 // confirm reads the Roster, and returns the candidate's cluster if a majority then confirms it as the leader.
-func (e *timedExplorer) confirm(p int) *reign {
+func (e *timedExplorer) confirm(p int) *leadership {
 	e.read(p)
-	at, c := &e.pods[p], e.reignOf(p)
+	at, c := &e.pods[p], e.leadershipOf(p)
 	if c == nil || c.now[p] != at.id && c.next[p] != at.id || !e.acts(p, c) || !e.lives(c) {
 		return nil
 	}
@@ -171,7 +171,7 @@ func (e *timedExplorer) confirm(p int) *reign {
 }
 
 // entry returns what a leader has to record for a change. The other members may all be silent.
-func (e *timedExplorer) entry(p int, c *reign, next change, silent bool) Cluster {
+func (e *timedExplorer) entry(p int, c *leadership, next change, silent bool) Cluster {
 	timeout := e.timeout(p)
 	for q := range c.members {
 		switch {
@@ -193,7 +193,7 @@ func (e *timedExplorer) entry(p int, c *reign, next change, silent bool) Cluster
 }
 
 // record reports whether a leader that was just confirmed sends a Roster.
-func (e *timedExplorer) record(p int, c *reign, next change, silent bool) (ok bool) {
+func (e *timedExplorer) record(p int, c *leadership, next change, silent bool) (ok bool) {
 	at, r := &e.pods[p], &e.texts[e.stored]
 	known := &e.texts[at.known]
 	var written Roster
@@ -215,7 +215,7 @@ func (e *timedExplorer) record(p int, c *reign, next change, silent bool) (ok bo
 }
 
 // propose begins a change of the voters, or changes the learners.
-func (e *timedExplorer) propose(c *reign, next change) {
+func (e *timedExplorer) propose(c *leadership, next change) {
 	if c.next = next.voters; next.members == (trio{}) {
 		return
 	}
@@ -247,7 +247,7 @@ func (e *timedExplorer) hear(p int) {
 	if e.know(p, q.text); e.timeout(p) != 0 && q.sent != longAgo {
 		at.cover.Wrote(q.sent)
 	}
-	if c := e.reignOf(p); c != nil && q.change != (change{}) {
+	if c := e.leadershipOf(p); c != nil && q.change != (change{}) {
 		e.propose(c, q.change)
 	} else if c != nil && e.mistake == addsUnwritten {
 		c.writer = at.id
@@ -278,7 +278,7 @@ func (e *timedExplorer) inherit(p, from int, ticks uint8) bool {
 
 // close stops a last voter, and reports whether it sends a closed Roster. idle says that it has ended all terms.
 func (e *timedExplorer) close(p int, idle bool) bool {
-	at, c := &e.pods[p], e.reignOf(p)
+	at, c := &e.pods[p], e.leadershipOf(p)
 	known := &e.texts[at.known]
 	if c == nil || len(known.Voters) != 1 || len(known.Next) != 0 || id(known.Voters[0].ID) != at.id {
 		return false

@@ -14,11 +14,11 @@ const (
 
 // A timedScope bounds what happens in the world with clocks.
 type timedScope struct {
-	seats     string // for each pod: v is a voter, l a learner, c a Fresh candidate, and n may start later
-	timeouts  string // for each pod: s is short, l long, and - none; all are short by default
-	events    timedBudget
-	outsiders bool // only pods that begin without a seat may found a cluster
-	mistake   mistake
+	seats      string // for each pod: v is a voter, l a learner, c a Fresh candidate, and n may start later
+	timeouts   string // for each pod: s is short, l long, and - none; all are short by default
+	events     timedBudget
+	foreigners bool // only pods that begin without a seat may found a cluster
+	mistake    mistake
 }
 
 func (s *timedScope) uniform() bool {
@@ -37,7 +37,7 @@ func newTimedExplorer(s timedScope) *timedExplorer {
 			e.start(p, firstID(p))
 		}
 	}
-	if c := &e.reigns[0]; s.seats[0] == 'v' {
+	if c := &e.leaderships[0]; s.seats[0] == 'v' {
 		wrote(e.claim(0, view{answers: 0xff, listed: true}))
 		for p, kind := range s.seats {
 			if at := &e.pods[p]; kind == 'v' || kind == 'l' {
@@ -86,7 +86,7 @@ func checkTimed(t *testing.T, s, large timedScope, situations ...string) {
 	}
 }
 
-// Goal: a founder outwaits a cluster that runs on, however late writes and answers are.
+// Goal: a founder waits out a cluster that runs on, however late writes and answers are.
 func TestClocks_LateWrites(t *testing.T) {
 	checkTimed(t, timedScope{seats: "vc", events: timedBudget{claims: 2, delays: 1, failures: 1}},
 		timedScope{seats: "vcc", events: timedBudget{claims: 2, delays: 2, failures: 1}},
@@ -96,12 +96,12 @@ func TestClocks_LateWrites(t *testing.T) {
 
 // Goal: cover that passes between members ends in time, also if an answer was held.
 func TestClocks_InheritedCover(t *testing.T) {
-	checkTimed(t, timedScope{seats: "vlc", outsiders: true, events: timedBudget{claims: 1, holds: 1}},
+	checkTimed(t, timedScope{seats: "vlc", foreigners: true, events: timedBudget{claims: 1, holds: 1}},
 		timedScope{seats: "vvc", events: timedBudget{claims: 1, holds: 2, delays: 1, changes: 1}},
 		"a member is outwaited", "a held answer gives cover")
 }
 
-// Goal: a pod that was deleted by force is outwaited, and only one that answers with another id is evidence.
+// Goal: a pod that was deleted by force is waited out, and only one that answers with another id is evidence.
 func TestClocks_DeletedByForce(t *testing.T) {
 	checkTimed(t, timedScope{seats: "vc", events: timedBudget{claims: 2, forces: 1, restarts: 1}},
 		timedScope{seats: "vvv", events: timedBudget{claims: 2, forces: 2, restarts: 1}},
@@ -122,18 +122,18 @@ func TestClocks_ErasedWithoutAList(t *testing.T) {
 		"a blank Roster is outwaited", "a leader writes a blank Roster again")
 }
 
-// Goal: a founder outwaits the longest timeout of the members, while that rises and falls.
+// Goal: a founder waits out the longest timeout of the members, while that rises and falls.
 func TestClocks_DifferentTimeouts(t *testing.T) {
 	checkTimed(t,
-		timedScope{seats: "vlc", timeouts: "sls", outsiders: true, events: timedBudget{claims: 1, changes: 2}},
+		timedScope{seats: "vlc", timeouts: "sls", foreigners: true, events: timedBudget{claims: 1, changes: 2}},
 		timedScope{seats: "vvc", timeouts: "sls", events: timedBudget{claims: 1, changes: 2, delays: 1}},
 		"a long timeout is outwaited", "the timeout falls")
 }
 
-// Goal: no cluster is outwaited while it has a member without a timeout, which may lead, and may come and go.
+// Goal: no cluster is waited out while it has a member without a timeout, which may lead, and may come and go.
 func TestClocks_MembersWithoutTimeout(t *testing.T) {
 	checkTimed(t,
-		timedScope{seats: "vvc", timeouts: "s-s", outsiders: true, events: timedBudget{claims: 1, changes: 3}},
+		timedScope{seats: "vvc", timeouts: "s-s", foreigners: true, events: timedBudget{claims: 1, changes: 3}},
 		timedScope{seats: "vvc", timeouts: "s-s", events: timedBudget{claims: 1, changes: 3, delays: 1}},
 		"the timeout is set", "the timeout is dropped", "a member is outwaited")
 }
@@ -159,7 +159,7 @@ func TestClocks_PairInAChange(t *testing.T) {
 		"a secession during a change", "the voters change", "a renewal during a change")
 }
 
-// Goal: that also holds if the Roster is erased during a change, and a founder outwaits the pair.
+// Goal: that also holds if the Roster is erased during a change, and a founder waits out the pair.
 func TestClocks_PairErasedInAChange(t *testing.T) {
 	events := timedBudget{secessions: 1, changes: 1, resets: 1, delays: 1, claims: 1}
 	checkTimed(t, timedScope{seats: "vl", events: events}, timedScope{seats: "vvl", events: events},
@@ -169,8 +169,8 @@ func TestClocks_PairErasedInAChange(t *testing.T) {
 // Goal: the timeout falls safely after a secession from a partner that has a longer one.
 func TestClocks_PairWithDifferentTimeouts(t *testing.T) {
 	small, large := timedBudget{secessions: 1, claims: 1}, timedBudget{secessions: 2, claims: 1, changes: 1, delays: 1}
-	checkTimed(t, timedScope{seats: "vvc", timeouts: "sls", outsiders: true, events: small},
-		timedScope{seats: "vvc", timeouts: "sls", outsiders: true, events: large},
+	checkTimed(t, timedScope{seats: "vvc", timeouts: "sls", foreigners: true, events: small},
+		timedScope{seats: "vvc", timeouts: "sls", foreigners: true, events: large},
 		"a secession", "the timeout falls", "a long timeout is outwaited")
 }
 
@@ -188,7 +188,7 @@ func TestClocks_MistakesOfTheCaller(t *testing.T) {
 		servesRemoved:      {seats: "vlc", timeouts: "sls", events: timedBudget{claims: 1, changes: 1}},
 	} {
 		t.Run(string(m), func(t *testing.T) {
-			s.outsiders = len(s.seats) == timedPods
+			s.foreigners = len(s.seats) == timedPods
 			checkTimed(t, s, s)
 			s.mistake = m
 			e := newTimedExplorer(s)

@@ -149,7 +149,7 @@ func (e *timedExplorer) memberSteps(p int) {
 			e.took(p, "asks")
 		}
 	}
-	c := e.reignOf(p)
+	c := e.leadershipOf(p)
 	if c == nil || c.next == (trio{}) {
 		return
 	}
@@ -172,7 +172,7 @@ func (e *timedExplorer) leaderSteps(p int) {
 	if write("renews", change{}, false); !e.uniform() {
 		write("renews without reports", change{}, true)
 	}
-	c := e.reignOf(p)
+	c := e.leadershipOf(p)
 	for q := range len(e.seats) {
 		what, next := e.changeOf(c, q)
 		if what != "" && spend(&e.left.changes) {
@@ -194,7 +194,7 @@ func (e *timedExplorer) leaderSteps(p int) {
 }
 
 // changeOf returns the change that gives a pod a seat or a vote, or takes its vote. It returns "" if there is none.
-func (e *timedExplorer) changeOf(c *reign, q int) (what string, next change) {
+func (e *timedExplorer) changeOf(c *leadership, q int) (what string, next change) {
 	switch at := &e.pods[q]; {
 	case c.members[q] == 0 && at.runs() && at.seat == 0 && id(e.texts[at.known].Epoch) == c.epoch:
 		next.members = c.members
@@ -216,8 +216,8 @@ func (e *timedExplorer) changeOf(c *reign, q int) (what string, next change) {
 // An outlook is all that matters to a candidate once the others are silent.
 type outlook struct {
 	process
-	reign  reign
-	stored text
+	leadership leadership
+	stored     text
 }
 
 // recovers reports whether a candidate gets a master in time, if the others fall silent and it reaches the witness.
@@ -230,8 +230,8 @@ func (e *timedExplorer) recovers(p int) bool {
 		return true // only evidence helps then
 	}
 	key := outlook{process: *at, stored: e.stored}
-	if c := e.reignOf(p); c != nil {
-		key.reign = *c
+	if c := e.leadershipOf(p); c != nil {
+		key.leadership = *c
 	}
 	if e.hopeful[key] {
 		return true
@@ -242,7 +242,7 @@ func (e *timedExplorer) recovers(p int) bool {
 	e.giveUp(p)
 	for range max(r.Timeout, e.timeout(p))/fastTick + 2 { // the last two end a Wait, and show the master
 		e.turn(p)
-		if c := e.reignOf(p); c != nil && e.holds(c) && !c.waits {
+		if c := e.leadershipOf(p); c != nil && e.holds(c) && !c.waits {
 			e.hopeful[key] = true
 			return true
 		}

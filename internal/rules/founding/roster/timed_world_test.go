@@ -60,8 +60,8 @@ type process struct {
 
 func (p *process) runs() bool { return p.phase == running || p.phase == forced }
 
-// A reign is a cluster in one epoch.
-type reign struct {
+// A leadership is a cluster in one epoch.
+type leadership struct {
 	floor, revision    int32 // of its first and its latest token
 	members, now, next trio
 	epoch              id
@@ -78,7 +78,7 @@ type exchange struct {
 
 type timedWorld struct {
 	pods           [timedPods]process
-	reigns         [timedClusters]reign
+	leaderships    [timedClusters]leadership
 	token          int32
 	held           exchange
 	stored, latest text
@@ -159,10 +159,10 @@ func (e *timedExplorer) covered(p int) bool {
 	return e.timeout(p) == 0 || present < e.pods[p].cover.Until(e.timeout(p))
 }
 
-// reignOf returns the cluster in which a candidate has a member, or nil.
-func (w *timedWorld) reignOf(p int) *reign {
+// leadershipOf returns the cluster in which a candidate has a member, or nil.
+func (w *timedWorld) leadershipOf(p int) *leadership {
 	for k := range w.begun {
-		if c := &w.reigns[k]; c.epoch == w.pods[p].seat {
+		if c := &w.leaderships[k]; c.epoch == w.pods[p].seat {
 			return c
 		}
 	}
@@ -170,7 +170,7 @@ func (w *timedWorld) reignOf(p int) *reign {
 }
 
 // acts reports whether a pod has a member of a cluster that gets messages.
-func (e *timedExplorer) acts(p int, c *reign) bool {
+func (e *timedExplorer) acts(p int, c *leadership) bool {
 	at := &e.pods[p]
 	return at.seat == c.epoch && (at.fence == 0 || e.mistake == skipsFence) && (e.alone < 0 || e.alone == p)
 }
@@ -188,14 +188,16 @@ func isMajority(voters trio, counts func(p int) bool) bool {
 	return lead > 0
 }
 
-func (e *timedExplorer) majority(c *reign, voters trio) bool {
+func (e *timedExplorer) majority(c *leadership, voters trio) bool {
 	return isMajority(voters, func(p int) bool { return e.pods[p].id == voters[p] && e.acts(p, c) })
 }
 
-func (e *timedExplorer) lives(c *reign) bool { return e.majority(c, c.now) || e.majority(c, c.next) }
+func (e *timedExplorer) lives(c *leadership) bool {
+	return e.majority(c, c.now) || e.majority(c, c.next)
+}
 
 // holds reports whether a member of a cluster may serve, now or once its Wait has passed.
-func (e *timedExplorer) holds(c *reign) bool {
+func (e *timedExplorer) holds(c *leadership) bool {
 	for p := range e.pods {
 		if e.acts(p, c) && e.covered(p) {
 			return e.lives(c)
@@ -208,7 +210,7 @@ func (e *timedExplorer) holds(c *reign) bool {
 func (e *timedExplorer) settle() {
 	holders, masters := 0, 0
 	for k := range e.begun {
-		c := &e.reigns[k]
+		c := &e.leaderships[k]
 		if e.holds(c) {
 			if holders++; !c.waits {
 				e.must(c.served || c.floor > e.token, tokenFalls)
@@ -227,7 +229,7 @@ func (e *timedExplorer) settle() {
 
 // founds reports whether a pod may still claim.
 func (e *timedExplorer) founds(p int) bool {
-	return e.left.claims > 0 && (!e.outsiders || e.seats[p] == 'c' || e.seats[p] == 'n')
+	return e.left.claims > 0 && (!e.foreigners || e.seats[p] == 'c' || e.seats[p] == 'n')
 }
 
 // forget drops what can no longer matter, so that more worlds are equal.
@@ -245,12 +247,12 @@ func (e *timedExplorer) forget() {
 			at.known = e.stored // it reads before it acts
 		}
 		for k := range e.begun {
-			seated[k] = seated[k] || e.reigns[k].epoch == at.seat
+			seated[k] = seated[k] || e.leaderships[k].epoch == at.seat
 		}
 	}
 	for k := range e.begun {
-		if c := &e.reigns[k]; !seated[k] {
-			*c = reign{epoch: c.epoch, promised: c.promised}
+		if c := &e.leaderships[k]; !seated[k] {
+			*c = leadership{epoch: c.epoch, promised: c.promised}
 		}
 	}
 }
@@ -280,7 +282,7 @@ func (e *timedExplorer) tick() {
 		e.held = exchange{}
 	}
 	for k := range e.begun {
-		e.reigns[k].promised, e.reigns[k].waits = false, false
+		e.leaderships[k].promised, e.leaderships[k].waits = false, false
 	}
 }
 
@@ -318,8 +320,8 @@ func (e *timedExplorer) end(p int) {
 	e.giveUp(p)
 	e.pods[p] = process{phase: deleted, late: e.pods[p].late}
 	if e.events.resets != 0 && !slices.ContainsFunc(e.pods[:], func(p process) bool { return p.used }) {
-		for k := range e.reigns {
-			e.reigns[k].promised = false
+		for k := range e.leaderships {
+			e.leaderships[k].promised = false
 		}
 	}
 }

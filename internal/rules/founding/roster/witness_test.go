@@ -47,7 +47,7 @@ func TestCover_EndsBeforeTheTimeout(t *testing.T) {
 	}
 }
 
-// Goal: a founder outwaits the longest timeout that it knows of, and none of a cluster that does not stop by itself.
+// Goal: a founder waits out the longest timeout that it knows of, and none of a cluster that does not stop by itself.
 func TestDeadline_TakesTheRecordedTimeout(t *testing.T) {
 	long, short, endless := Roster{Epoch: 1, Timeout: 30}, Roster{Epoch: 1, Timeout: 5}, Roster{Epoch: 1}
 	for name, row := range map[string]struct {

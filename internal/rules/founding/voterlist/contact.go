@@ -18,8 +18,14 @@ func (c *Contact) Confirmed(began Millis, votes bool) {
 	c.last, c.voted = began, votes
 }
 
-// ByOperator reports whether a removal that the member learns of now is an operator's. A learner that has just
-// returned cannot tell, since its drop may have been under way.
+// ByOperator reports whether a removal that the member learns of now is an operator's.
+//
+// A member that an operator has removed must stay out, and one that the others have dropped for its silence must
+// rejoin. For example, a voter whose read was confirmed a second ago was not silent, so an operator has removed it.
+// A learner that has returned 2 s ago from a long absence cannot tell, since its drop may have been under way. It
+// rejoins, unless it has been in contact for as long as a drop takes.
 func (c *Contact) ByOperator(now Millis) bool {
-	return c.last != 0 && now-c.last < SilentAfter && (c.voted || c.last-c.first >= DropAfter)
+	inContact := c.last != 0 && now-c.last < SilentAfter
+	cannotBeDropped := c.voted || c.last-c.first >= DropAfter
+	return inContact && cannotBeDropped
 }

@@ -39,5 +39,5 @@
 //	b restarts        abd  abd  abc  abd     abd, and c learns
 //
 // Start reading with node.go. outage.go has the facts for the advice to a person, and contact.go tells a drop from an
-// operator's removal. Package comeback finds the seat of a node that joins, and successor keeps the tokens rising.
+// operator's removal. Package rejoin finds the seat of a node that joins, and successor keeps the tokens rising.
 package voterlist

@@ -58,7 +58,7 @@ func (v *Survey) refusal(leader *Node, leaderless Millis) Reason {
 // hasWrongList reports whether the node is Stray, and its list may be that of another environment. If it joined that,
 // the corrected list would not bring it back. It only follows a cluster on its list that continues its own.
 func (v *Survey) hasWrongList(leader *Node) bool {
-	return v.Own.Stray() && (v.isUnrelated(leader) || !v.isListed(leader) || !v.Own.listsAny(leader.Members))
+	return v.Own.HasForeignList() && (v.isUnrelated(leader) || !v.isListed(leader) || !v.Own.listsAny(leader.Members))
 }
 
 // mayBeOldCopy reports whether the leader of the node's own cluster knows less than the node does. It may have started

@@ -34,7 +34,7 @@ func (n *Node) Action(now Time) Action {
 		return Secede
 	case n.stranded(now) && n.readAt <= n.ledAt+n.secedeAfter():
 		return Look // the pair may be newer than its latest read
-	case n.outwaited(now):
+	case n.waitedOut(now):
 		return Survey
 	case n.unrecorded(now), n.renewalDue(now):
 		return Record
@@ -62,7 +62,7 @@ func (n *Node) looks(now Time) bool {
 	}
 }
 
-// watches reports whether a candidate without a Seat, which may have to outwait the Roster, is to read it now.
+// watches reports whether a candidate without a Seat, which may have to wait out the Roster, is to read it now.
 func (n *Node) watches(now Time) bool {
 	pause := watchStanding + Time(n.ID%diskless.CandidateID(watchSpread))
 	if n.changed && n.Crowd() <= fewWatchers {
@@ -82,12 +82,12 @@ func (n *Node) surveys(now Time) bool {
 	case now < n.pace.quiet:
 		return false
 	case n.Leads():
-		return n.Wish != diskless.Stay && n.Last() // it looks for a successor
+		return n.DesiredRole != diskless.Stay && n.Last() // it looks for a successor
 	case n.allTimed() && !n.seeksEvidence(now):
 		return false
 	case n.Seat != nil:
 		return now-n.ledAt >= surveyAfter
-	case n.Wish != diskless.Stay:
+	case n.DesiredRole != diskless.Stay:
 		return false
 	}
 	return !n.pace.follows || now-n.ledAt > 2*diskless.ContactMax

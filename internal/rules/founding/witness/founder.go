@@ -16,28 +16,28 @@ import (
 //
 // roster.Survey.Obstacle weighs the evidence for both. The founder must also be able to serve, since
 // one that claims the witness in vain costs the others a timeout. And it must know of no master that the Roster
-// cannot show: that of another election on the same witness, or of an Outsider.
+// cannot show: that of another election on the same witness, or of a Foreigner.
 
 // A Refusal is why a candidate founds no cluster. It is empty if the candidate founds one.
 type Refusal string
 
 // The refusals that the causes of package roster do not cover.
 const (
-	leaderKnown   Refusal = "a leader has appeared"
-	stillVotes    Refusal = "this candidate is still a member of a cluster"
-	poorVoter     Refusal = "this candidate is ending, or cannot run a voter"
-	diskSilent    Refusal = "the disk of this candidate does not answer"
-	podUnlisted   Refusal = "Kubernetes no longer has the pod of this candidate"
-	rivalHolds    Refusal = "another leader election renews the witness"
-	outsiderDials Refusal = "a cluster without a witness dials this candidate"
-	olderFirst    Refusal = "this candidate has restarted, and an older one can found the cluster"
+	leaderKnown    Refusal = "a leader has appeared"
+	stillVotes     Refusal = "this candidate is still a member of a cluster"
+	poorVoter      Refusal = "this candidate is ending, or cannot run a voter"
+	diskSilent     Refusal = "the disk of this candidate does not answer"
+	podUnlisted    Refusal = "Kubernetes no longer has the pod of this candidate"
+	rivalHolds     Refusal = "another leader election renews the witness"
+	foreignerDials Refusal = "a cluster without a witness dials this candidate"
+	olderFirst     Refusal = "this candidate has restarted, and an older one can found the cluster"
 )
 
 // Surveyed records the pods that were listed after the latest Read, and the replies of the Respondents.
 // date is in microseconds. Unless there is a Refusal, the caller sees to the Seat, and then writes the result in the
 // place of what it has read.
 func (n *Node) Surveyed(now Time, date int64, pods []roster.Pod, replies []Reply) (*roster.Roster, Refusal) {
-	expired := n.outwaited(now)
+	expired := n.waitedOut(now)
 	if !expired && !n.surveys(max(now, n.pace.quiet)) {
 		return nil, leaderKnown
 	}
@@ -61,7 +61,7 @@ func (n *Node) Surveyed(now Time, date int64, pods []roster.Pod, replies []Reply
 		return nil, olderFirst
 	}
 	if expired && n.Led(now) {
-		n.pace.retryAt = now + diskless.Patience // if all writes fail, the leader should be the first to succeed again
+		n.pace.retryAt = now + diskless.Timeout // if all writes fail, the leader should be the first to succeed again
 	}
 	n.Unseat() // a leader may have added its present id
 	n.Reserve(n.ID)
@@ -83,8 +83,8 @@ func (n *Node) refusal(now Time, s *roster.Survey) Refusal {
 		return podUnlisted // the next founder would take it for gone
 	case now < n.watch.Since()+n.rivalFor:
 		return rivalHolds
-	case n.outsiderServes(now):
-		return outsiderDials
+	case n.foreignerServes(now):
+		return foreignerDials
 	}
 	return Refusal(s.Obstacle().Cause.String())
 }
@@ -113,9 +113,9 @@ func (n *Node) expired(now Time) bool {
 	return at != 0 && now >= at
 }
 
-// outwaited reports whether a survey is due since the Deadline has passed.
-func (n *Node) outwaited(now Time) bool {
-	return n.expired(now) && now >= n.pace.retryAt && n.Wish == diskless.Stay
+// waitedOut reports whether a survey is due since the Deadline has passed.
+func (n *Node) waitedOut(now Time) bool {
+	return n.expired(now) && now >= n.pace.retryAt && n.DesiredRole == diskless.Stay
 }
 
 // diskWorks reports whether a recent test of the disk has succeeded, if the candidate needs one.
@@ -127,7 +127,7 @@ func (n *Node) diskWorks(now Time) bool {
 func (n *Node) evidence(now Time, pods []roster.Pod, replies []Reply) *roster.Survey {
 	s := &roster.Survey{Roster: n.read, Pods: markHinted(pods, replies), Self: n.own.Instance}
 	if n.Timed() {
-		s.Timeout, s.Expired, s.Unlisted = n.own.Timeout, n.outwaited(now), pods == nil
+		s.Timeout, s.Expired, s.Unlisted = n.own.Timeout, n.waitedOut(now), pods == nil
 		s.Abandoned = n.abandoned()
 		s.TTL = max(n.known.TTL, n.known.Wait, n.wants)
 	}
@@ -176,7 +176,7 @@ func (n *Node) defers(now Time, replies []Reply) bool {
 		}
 	}
 	restarted := n.restarted || n.inVotersPod()
-	if s.deferred = cmp.Or(s.deferred, now); !restarted || now-s.deferred >= diskless.Patience {
+	if s.deferred = cmp.Or(s.deferred, now); !restarted || now-s.deferred >= diskless.Timeout {
 		oldest = 0
 	}
 	if oldest != s.defersTo {

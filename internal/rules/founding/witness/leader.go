@@ -97,7 +97,7 @@ func (n *Node) timeoutOf(configs ...*raft.Configuration) Time {
 	longest := n.own.Timeout
 	for _, c := range configs {
 		for _, m := range c.Members {
-			if r := n.Office.Reports[diskless.CandidateID(m.ID)]; r != nil && r.Pod != nil {
+			if r := n.PeerTable.Reports[diskless.CandidateID(m.ID)]; r != nil && r.Pod != nil {
 				longest = roster.Longest(longest, r.Pod.Timeout)
 			} else if m.ID != n.Member.Self {
 				longest = roster.Longest(longest, n.known.Timeout)

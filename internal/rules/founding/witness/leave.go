@@ -40,9 +40,9 @@ func (n *Node) noteSuccessors(now Time, s *roster.Survey, replies []Reply) {
 	own.stays = slices.ContainsFunc(s.Pods, func(p roster.Pod) bool { return p.InstanceID == s.Self && !p.Leaving })
 	own.successors = !own.stays && slices.ContainsFunc(s.Pods, func(p roster.Pod) bool {
 		switch r := replyAt(replies, p.Addr); {
-		case !p.Marked, p.Ended, p.Leaving, n.Office.Unreached[p.Addr] != "":
+		case !p.Marked, p.Ended, p.Leaving, n.PeerTable.Unreached[p.Addr] != "":
 			return false
-		case slices.Contains(s.Foreign, p.Addr), r.Distrusted, r.Status.Wish != diskless.Stay, r.Status.Ails:
+		case slices.Contains(s.Foreign, p.Addr), r.Distrusted, r.Status.DesiredRole != diskless.Stay, r.Status.Unhealthy:
 			return false
 		}
 		return p.Machine != "" || now-own.since < schedulingMax // later it may be waiting for this pod's room

@@ -41,7 +41,7 @@ const (
 	lateAfter Time = 1000
 	// servedFor is how long an answer of the leader counts. The next one is due after Hold.
 	servedFor = diskless.Hold + 400
-	// A leader whose writes fail keeps its office for writesFailMax. A founder leaves it as long after its last attempt.
+	// A leader whose writes fail stays the leader for writesFailMax. A founder allows it as long after its last attempt.
 	writesFailMax Time = 3000
 	// Up to fewWatchers candidates that wait read a Roster that is being renewed every watchRenewed.
 	// Otherwise they pause for watchStanding, which is the mean pause of client-go, and up to watchSpread more.

@@ -41,8 +41,8 @@ type Node struct {
 	parting parting
 	pair    pair
 
-	outsider    Outsider
-	outsiderLed Time // when its cluster may last have had a leader, or 0
+	foreigner    Foreigner
+	foreignerLed Time // when its cluster may last have had a leader, or 0
 }
 
 // surroundings are what a candidate knows of its pod, its disk and its steward.

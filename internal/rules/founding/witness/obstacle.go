@@ -27,7 +27,7 @@ func explainObstacle(o roster.Obstacle, s *roster.Survey, replies []Reply, waite
 	if at := slices.IndexFunc(replies, func(r Reply) bool { return r.Foreign || r.Distrusted }); at >= 0 {
 		advice = ". The candidate at " + replies[at].Addr +
 			" has other settings, so finish the deploy, or roll it back: " + replies[at].Error
-	} else if waited < diskless.Patience {
+	} else if waited < diskless.Timeout {
 		advice = "" // the pods are probably starting
 	}
 	var silent []string

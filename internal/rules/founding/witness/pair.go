@@ -66,7 +66,7 @@ func (n *Node) Fence() (fenced, alone bool) {
 // obstructs reports whether the member has long held up the only other voter, which could begin again without it.
 // No change of members can replace it, since that is a write.
 func (n *Node) obstructs(now Time) bool {
-	limit := diskless.Patience
+	limit := diskless.Timeout
 	if n.read.Pairs(n.seatID()) {
 		limit = stallMax // the other one keeps the values, if it goes on before the timeout
 	}

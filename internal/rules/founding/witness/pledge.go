@@ -36,17 +36,17 @@ func (n *Node) pledges(now Time, s *roster.Survey, others []Reply) bool {
 
 // mayElect reports whether a majority has answered, and is to be given time to elect a leader.
 func (n *Node) mayElect(now Time, replies []Reply) bool {
-	if !diskless.HasMajority(replies, func(_, c *Status) bool { return !c.Ails }) {
+	if !diskless.HasMajority(replies, func(_, c *Status) bool { return !c.Unhealthy }) {
 		n.survey.met = 0
 		return false
 	}
 	n.survey.met = cmp.Or(n.survey.met, now)
-	return now-n.survey.met < diskless.Patience || diskless.HasMajority(replies, agrees)
+	return now-n.survey.met < diskless.Timeout || diskless.HasMajority(replies, agrees)
 }
 
 // agrees reports whether a healthy member has the same voters as another one, in a cluster that has served.
 func agrees(own, c *Status) bool {
-	return own.IsMember() && !c.Ails && slices.Equal(c.Voters, own.Voters) && slices.Equal(c.Outgoing, own.Outgoing)
+	return own.IsMember() && !c.Unhealthy && slices.Equal(c.Voters, own.Voters) && slices.Equal(c.Outgoing, own.Outgoing)
 }
 
 // willing reports whether the candidate may give up its cluster. A term can outlast any shorter time without a leader.

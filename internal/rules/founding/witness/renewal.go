@@ -18,7 +18,7 @@ func (n *Node) renewalPause() Time {
 		return renewEvery // no newcomer can join before the next one
 	}
 	shortest := n.own.Timeout
-	for _, r := range n.Office.Reports {
+	for _, r := range n.PeerTable.Reports {
 		if r.Pod != nil {
 			shortest = min(shortest, r.Pod.Timeout)
 		}
@@ -63,7 +63,7 @@ func (n *Node) serves(now Time) bool {
 
 // hasMaster reports whether a leader knows of a steward that holds a term.
 func (n *Node) hasMaster(now Time) bool {
-	for _, r := range n.Office.Reports {
+	for _, r := range n.PeerTable.Reports {
 		if r.Pod != nil && r.Pod.Master && now-r.Last <= servedFor {
 			return true
 		}
@@ -74,9 +74,9 @@ func (n *Node) hasMaster(now Time) bool {
 // useless reports whether a leader is alone, and cannot be the master. A candidate that can may be unable to reach it.
 func (n *Node) useless() bool {
 	switch {
-	case len(n.Office.Reports) > 0, len(n.Member.Config.Members) != 1:
+	case len(n.PeerTable.Reports) > 0, len(n.Member.Config.Members) != 1:
 		return false
-	case n.Wish == diskless.Leave:
+	case n.DesiredRole == diskless.Leave:
 		return true
 	case n.master:
 		return false
@@ -108,7 +108,7 @@ func (n *Node) Heir(now Time) raft.NodeID {
 
 // cutOffSince returns since when the leader has been unable to renew, or 0.
 func (n *Node) cutOffSince(now Time) Time {
-	if n.unwritten != 0 && now-max(n.unwritten, n.Office.Since) > writesFailMax {
+	if n.unwritten != 0 && now-max(n.unwritten, n.PeerTable.Since) > writesFailMax {
 		return n.unwritten
 	}
 	return n.unanswered

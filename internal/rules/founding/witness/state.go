@@ -53,22 +53,22 @@ func (n *Node) Readiness(now Time) (diskless.State, string) {
 			" more, until any earlier master has ended"
 	case n.failure != "":
 		return diskless.Stuck, "this candidate knows no leader, and cannot use the witness: " + n.failure
-	case n.outsiderServes(now):
-		return diskless.Stuck, "the member " + n.outsider.Name + " at " + n.outsider.Addr +
+	case n.foreignerServes(now):
+		return diskless.Stuck, "the member " + n.foreigner.Name + " at " + n.foreigner.Addr +
 			" dials this candidate, and its cluster has no witness; " +
 			"no cluster is founded until that one has had no leader for " +
 			diskless.Seconds(n.own.Timeout) + ", so finish the deploy, or roll it back"
 	case n.waitsForWitness(now) != "" && !n.survey.blocked:
-		if now-n.ledAt >= diskless.Patience+n.own.Timeout || n.Heard != 0 {
+		if now-n.ledAt >= diskless.Timeout+n.own.Timeout || n.Heard != 0 {
 			return diskless.Stuck, n.waitsForWitness(now)
 		}
 		return diskless.Starting, n.waitsForWitness(now)
-	case n.survey.finding != "" && (n.Heard != 0 || now-n.ledAt >= diskless.Patience):
+	case n.survey.finding != "" && (n.Heard != 0 || now-n.ledAt >= diskless.Timeout):
 		return diskless.Stuck, n.survey.finding
 	case n.known.Term == 0 && !n.known.Blank() && now-n.ledAt < diskless.ContactMax:
 		return diskless.Starting, cmp.Or(n.survey.finding,
 			"the pod "+n.known.Voters[0].Instance.Name+" has founded a cluster, and waits until any earlier master has ended")
-	case n.Heard != 0 || now-n.ledAt >= diskless.Patience:
+	case n.Heard != 0 || now-n.ledAt >= diskless.Timeout:
 		return diskless.Stuck, strings.TrimSuffix("this candidate reaches no leader; "+n.Trouble, "; ")
 	}
 	return diskless.Starting, cmp.Or(n.survey.finding, "looking for the other candidates")

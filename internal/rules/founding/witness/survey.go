@@ -65,10 +65,10 @@ func (n *Node) Respondents(now Time, pods []roster.Pod) (addrs []string, limit T
 	if n.listedAt = now; pods != nil && n.Timed() {
 		n.podCount = len(pods)
 	}
-	if !n.surveys(now) && !n.outwaited(now) {
+	if !n.surveys(now) && !n.waitedOut(now) {
 		return nil, 0, false
 	}
-	all := !n.outwaited(now) || n.read.Blank()
+	all := !n.waitedOut(now) || n.read.Blank()
 	if all {
 		addrs = n.recorded()
 	}

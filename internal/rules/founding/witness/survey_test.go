@@ -60,7 +60,7 @@ func TestSurvey_RemembersOtherSettings(t *testing.T) {
 	n, old := witnessedCandidate(ended), podOf("b")
 	old.Marked = false
 	for k, reply := range []Reply{{Addr: old.Addr, Foreign: true}, {Addr: old.Addr}} {
-		now := Time(k+1) * diskless.Patience
+		now := Time(k+1) * diskless.Timeout
 		if r, why := surveyAt(n, now, []roster.Pod{ownPod, old}, reply); why != Refusal(roster.Foreign.String()) {
 			t.Fatalf("after the reply %+v it writes %+v, since %q", reply, r, why)
 		}
@@ -68,12 +68,12 @@ func TestSurvey_RemembersOtherSettings(t *testing.T) {
 			t.Errorf("it says %q, and lets the deploy go on: %v", why, n.FindsNoCluster(now))
 		}
 	}
-	if r, why := surveyAt(n, 3*diskless.Patience, []roster.Pod{ownPod}); r == nil || r.Wait != roster.TTLMax {
+	if r, why := surveyAt(n, 3*diskless.Timeout, []roster.Pod{ownPod}); r == nil || r.Wait != roster.TTLMax {
 		t.Errorf("after the end of that pod it writes %+v, since %q", r, why)
 	}
 }
 
-// Goal: a Roster of pods with --peers kubernetes: is never outwaited, since they need no cover. The candidate names
+// Goal: a Roster of pods with --peers kubernetes: is never waited out, since they need no cover. The candidate names
 // the silent pods and what to do, and founds a cluster once Kubernetes no longer has a majority of them.
 func TestSurvey_NeedsEvidenceWithoutATimeout(t *testing.T) {
 	const now = 10 * timeout

@@ -7,7 +7,7 @@ import (
 
 // Policy implements diskless.Source.
 func (n *Node) Policy() diskless.Policy {
-	p := diskless.Policy{Size: 3, Pairs: n.pairs(), DropsAiling: n.read.Pairs(n.seatID()), Epoch: n.known.Epoch}
+	p := diskless.Policy{Size: 3, Pairs: n.pairs(), DropsUnhealthy: n.read.Pairs(n.seatID()), Epoch: n.known.Epoch}
 	if n.onTwoMachines() {
 		p.Size = 2
 	}
@@ -16,7 +16,7 @@ func (n *Node) Policy() diskless.Policy {
 
 // Admits implements diskless.Source. A candidate gets no vote if its version seems to keep crashing.
 func (n *Node) Admits(r *diskless.Report) bool {
-	switch leaving := n.Office.Leaving; {
+	switch leaving := n.PeerTable.Leaving; {
 	case r.Pod == nil, !r.Pod.Restarted, n.proven(r):
 		return true
 	case leaving != 0 && r.Last-leaving >= resortAfter:
@@ -34,9 +34,9 @@ func (n *Node) proven(r *diskless.Report) bool {
 // Without a timeout that ends their cluster, so a version that is being deployed must not get that vote at once.
 func (n *Node) pairs() bool {
 	crashes := n.restarted && n.Heard-n.Started < probation
-	for _, r := range n.Office.Reports {
+	for _, r := range n.PeerTable.Reports {
 		switch {
-		case r.Pod == nil, r.Wish != diskless.Stay:
+		case r.Pod == nil, r.DesiredRole != diskless.Stay:
 		case roster.Longest(n.known.Timeout, r.Pod.Timeout) != roster.NoTimeout, n.proven(r):
 			return true
 		case crashes && !r.Pod.Restarted:
@@ -52,12 +52,12 @@ func (n *Node) onTwoMachines() bool {
 	if !n.renewable() {
 		return false
 	}
-	if !n.Office.Informed {
+	if !n.PeerTable.Informed {
 		return n.View().Size == 2
 	}
 	machines := map[string]bool{n.Machine: true}
-	for _, r := range n.Office.Reports {
-		if r.Wish == diskless.Stay && !r.Ails && n.Office.Unreached[r.Addr] == "" {
+	for _, r := range n.PeerTable.Reports {
+		if r.DesiredRole == diskless.Stay && !r.Unhealthy && n.PeerTable.Unreached[r.Addr] == "" {
 			machines[r.Place.Machine] = true
 		}
 	}

@@ -242,7 +242,7 @@ func TestWitness_RecordsTheNextVoters(t *testing.T) {
 }
 
 // Goal: a leader that answers keeps a candidate from watching and founding only if its renewals succeed.
-func TestWitness_OutwaitsALeaderThatDoesNotRenew(t *testing.T) {
+func TestWitness_WaitsOutALeaderThatDoesNotRenew(t *testing.T) {
 	const now = 2 * timeout
 	for name, row := range map[string]struct {
 		tries bool
@@ -312,8 +312,8 @@ func TestWitness_LeavesARivalAlone(t *testing.T) {
 	}
 }
 
-// Goal: a founder waits for a timeout after an Outsider may have had a leader, unless the Roster has that voter.
-func TestWitness_OutwaitsAnOutsider(t *testing.T) {
+// Goal: a founder waits for a timeout after a Foreigner may have had a leader, unless the Roster has that voter.
+func TestWitness_WaitsOutAnForeigner(t *testing.T) {
 	const first, last Time = 2000, 5000
 	ended, untimed := heldBy("b"), heldBy("b")
 	ended.Closed, untimed.Timeout = true, roster.NoTimeout
@@ -323,15 +323,15 @@ func TestWitness_OutwaitsAnOutsider(t *testing.T) {
 		now  Time
 		want Refusal
 	}{
-		"it has a leader":         {ended, true, last + timeout - 1, outsiderDials},
+		"it has a leader":         {ended, true, last + timeout - 1, foreignerDials},
 		"it has had one":          {ended, true, last + timeout, ""},
-		"it may have had one":     {ended, false, first + timeout - 1, outsiderDials},
+		"it may have had one":     {ended, false, first + timeout - 1, foreignerDials},
 		"it dials on without one": {ended, false, first + timeout, ""},
 		"it is recorded":          {untimed, false, last, Refusal(roster.Majority.String())},
 	} {
 		n := witnessedCandidate(row.read)
 		for at := first; at <= min(last, row.now); at += 1000 {
-			n.Dialed(at, Outsider{Addr: voterIn("b").Addr, Led: row.led})
+			n.Dialed(at, Foreigner{Addr: voterIn("b").Addr, Led: row.led})
 		}
 		n.Tested(row.now)
 		if _, why := n.Surveyed(row.now, 5000, nil, nil); why != row.want {

@@ -83,7 +83,7 @@ func TestShed_LooksPastTheKernelsCache(t *testing.T) {
 	}
 }
 
-// Goal: a fault that fails no request wakes the Mender, and stops shedding at once. Method: a batch meets damage
+// Goal: a fault that fails no request wakes the Repairer, and stops shedding at once. Method: a batch meets damage
 // after the check.
 func TestShed_StopsAtTheFaultOfABatch(t *testing.T) {
 	s := newShedder(t, 4000, 1000)

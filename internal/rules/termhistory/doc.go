@@ -1,0 +1,17 @@
+// Package termhistory keeps the history of terms: who was the master of an election, from when to when, and why that
+// ended. It is pure, and no election depends on it.
+//
+// A hand-over must not wait for the history, and a cluster must stay readable by earlier releases. So there is no new
+// command. Every member derives the terms from the commands that it applies, and Raft's leader later writes them to
+// ordinary keys below Prefix. A reader gets those keys together with the terms that are not written yet.
+//
+//	command                                     the Ledger of each member
+//	a enters the empty queue                    a's term begins
+//	b enters
+//	the leader writes a's record                forgets a's term, since the store has it
+//	a's key is deleted, with the Note "failed"  a's term has failed, and b's begins
+//	a tick ends the lease of b                  b's term is lost
+//	the leader writes both records              forgets both
+//
+// Start reading with term.go and ledger.go. bound.go decides which terms are kept.
+package termhistory
