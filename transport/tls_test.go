@@ -28,7 +28,7 @@ import (
 // openKeys returns the keys of a member of c, called n and its id, which log to j.
 func openKeys(t testing.TB, c *securetest.Cluster, id raft.NodeID, j *journal) *secure.Keys {
 	t.Helper()
-	k, err := secure.Open(c.Dir(secure.Member, nameOf(id)), j.warnings())
+	k, err := OpenKeys(c.Dir(secure.Member, nameOf(id)), j.warnings())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -43,7 +43,7 @@ type Config struct {
 	NoLifeLanes bool
 	// Keys, if not nil, add TLS to the connections of Listener and Dial. The certificate of a
 	// member must have the name that Name returns for its id, if the keys have roles.
-	Keys *secure.Keys
+	Keys *Keys
 	// Admit, if not nil, may refuse the other end of a connection before its hello counts. dialed is
 	// the address that this node has dialed, or "" if it has accepted the connection. The error is sent
 	// to a dialer. Admit is called from several goroutines, and not for DialRequests or ReadNotice.
