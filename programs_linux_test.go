@@ -26,12 +26,12 @@ func inDir(dir string, args ...string) *exec.Cmd {
 // Goal: the programs of Term.Start end with the job, however they hide, and no other program does.
 func TestTermStart_ProgramsEndWithTheJob(t *testing.T) {
 	n, w := openSole(bed.Real(t, "a"), Config{}), testenv.NewWorkers(t, t.TempDir())
-	workers, foreigner := inDir(w.Dir, "workers"), inDir(w.Dir, "-c", "while echo outsider >>steps; do sleep 0.05; done")
+	workers, outsider := inDir(w.Dir, "workers"), inDir(w.Dir, "-c", "while echo outsider >>steps; do sleep 0.05; done")
 	var ended Term
 	succeed(t, n.Lead(t.Context(), func(_ context.Context, term Term) error {
 		ended = term
 		succeed(t, term.Start(workers))
-		child.Start(t, foreigner)
+		child.Start(t, outsider)
 		w.Await("outsider")
 		return nil
 	}))

@@ -34,8 +34,8 @@ func runMaster(endpoint string) {
 	input, line := bufio.NewReader(os.Stdin), ""
 	err = s.Lead(context.Background(), "job", func(ctx context.Context, t elect.Term) error {
 		orphan := exec.Command("sh", "-c", "setsid sh workers orphan &")
-		foreigner := exec.Command("sh", "-c", "while echo outsider >>steps; do sleep 0.05; done")
-		if err := errors.Join(t.Start(exec.CommandContext(ctx, "sh", "workers")), t.Start(orphan), orphan.Wait(), foreigner.Start()); err != nil {
+		outsider := exec.Command("sh", "-c", "while echo outsider >>steps; do sleep 0.05; done")
+		if err := errors.Join(t.Start(exec.CommandContext(ctx, "sh", "workers")), t.Start(orphan), orphan.Wait(), outsider.Start()); err != nil {
 			return err
 		}
 		if line, _ = input.ReadString('\n'); line == "crash\n" {

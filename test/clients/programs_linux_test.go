@@ -22,7 +22,7 @@ import (
 )
 
 // master is an application whose job has started the workers, and which has started the worker
-// "foreigner" without binding it to the term.
+// "outsider" without binding it to the term.
 type master struct {
 	input        io.Writer
 	pid, steward int
@@ -44,7 +44,7 @@ var masterFaults = map[string]func(master){
 	},
 }
 
-// killedByDefault has the faults at which the foreigner of a master in Python or Go ends too, and the line that says so.
+// killedByDefault has the faults at which the outsider of a master in Python or Go ends too, and the line that says so.
 var killedByDefault = map[string]string{
 	"application killed": "programs were killed, since their application has ended",
 	"application frozen": "the application was killed",
@@ -80,9 +80,9 @@ func descendant(pid int, text string) int {
 	return 0
 }
 
-// endPrograms ends the term of a master in each way, and expects that only the foreigner runs beside the
+// endPrograms ends the term of a master in each way, and expects that only the outsider runs beside the
 // successor. The master gets the endpoint as its last argument, and has further workers of the given names.
-// At the faults in kills, the foreigner must have ended too.
+// At the faults in kills, the outsider must have ended too.
 func endPrograms(
 	t *testing.T, faults map[string]func(master), kills map[string]string, env, workers []string, command ...string,
 ) {
@@ -100,6 +100,9 @@ func endPrograms(
 			next()
 			fault(m)
 			successor.MustExit(0)
+			if name == "both killed" {
+				m.log.Await("veche elect has died, so all programs of the term", `"job"`)
+			}
 			if line, killed := kills[name]; killed {
 				w.Overlap()
 				m.log.Await(line, "election", "job", "verdue")

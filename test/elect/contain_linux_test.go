@@ -132,6 +132,9 @@ func TestContain_NoWorkerRunsBesideTheSuccessor(t *testing.T) {
 				fault(s, v)
 				s.succeed(w)
 				s.awaitGone(v.watchdog)
+				if name == "every veche killed" || name == "watchdog, then both" {
+					a.Log.Await("veche elect has died", `the term 2 of the election "job"`, "SIGTERM")
+				}
 				if _, err := os.Stat(cgroup); err == nil {
 					t.Errorf("the cgroup %s is left", cgroup)
 				}
@@ -295,4 +298,32 @@ func TestStdio_ProgramsEndWithTheirOwnTerm(t *testing.T) {
 	s.awaitGone(late)
 	a.Signal(syscall.SIGKILL)
 	s.awaitGone(two)
+}
+
+// Goal: the watchdog of a dead steward names each term whose programs it kills, once, and no term that had ended.
+func TestStdio_WatchdogExplainsItsKill(t *testing.T) {
+	s := newShell(t, 1, testbed.Options{})
+	const application = `exec 3<&0; mkfifo go; "$@" <&3 & echo $! >&2; read line <go
+		for _ in 1 2; do setsid sleep 600 & echo $! >&2; done; wait`
+	a := s.start("sh", "-c", application,
+		"sh", s.veche, "elect", "--stdio", "--endpoints", s.endpoints, "--ttl=10m", "--log-level=error")
+	a.Say(fmt.Sprint("hello 1 ", a.Process.Pid, "\ncampaign one"))
+	a.Out.Await("elected one 2")
+	a.Say("campaign two")
+	token := strings.Fields(a.Out.Await("elected two"))[2]
+	s.start("sh", "-c", "echo >go").MustExit(0)
+	pid := func() int { return must(strconv.Atoi(a.Log.Await())) }
+	steward, one, two := pid(), pid(), pid()
+	a.Say(fmt.Sprintf("program one 2 %d %%\nprogram two %s %d %%\ndone one 2", one, token, two))
+	a.Out.Await("elected one")
+	watchdogs := []int{awaitChild(steward, "watchdog"), awaitSweeper(steward)}
+	killAtOnce(steward)
+	for _, pid := range append(watchdogs, two) {
+		s.awaitGone(pid)
+	}
+	a.Log.AwaitEnd()
+	log := a.Log.String()
+	if strings.Count(log, "has died") != 1 || !strings.Contains(log, "term "+token+` of the election "two"`) {
+		t.Errorf("the log has:\n%s", log)
+	}
 }

@@ -55,13 +55,14 @@ func (e *electCall) newLogger(asLines bool, stdout, stderr io.Writer) (*slog.Log
 	return e.LogLines.Logger(config.NewLogger(&e.voter, steward.AtLeftMargin(stderr))), e.LogLines
 }
 
-// lastingStderr returns the standard error that is read even after the application's end.
-func lastingStderr(own io.Writer) io.Writer {
+// lastingStderr returns the standard error that is read even after the application's end, and its file.
+func lastingStderr(own io.Writer) (io.Writer, *os.File) {
 	fd, err := strconv.Atoi(os.Getenv(election.StderrVariable))
 	if err != nil || fd <= 2 {
-		return steward.AtLeftMargin(own)
+		return steward.AtLeftMargin(own), os.Stderr
 	}
 	_ = os.Unsetenv(election.StderrVariable) // the name is valid
 	syscall.CloseOnExec(fd)
-	return steward.AtLeftMargin(os.NewFile(uintptr(fd), "stderr"))
+	file := os.NewFile(uintptr(fd), "stderr")
+	return steward.AtLeftMargin(file), file
 }

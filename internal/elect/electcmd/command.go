@@ -218,7 +218,8 @@ func (e *electCall) run(cmd *cobra.Command, args []string) error {
 	e.Log = relay.Logger(log.With("candidate", e.name))
 	defer relay.Flush(e.Log, relay.FlushMax)
 	if e.stdio {
-		e.Stderr = relay.Logger(config.NewLogger(&e.voter, lastingStderr(cmd.ErrOrStderr())).With("candidate", e.name))
+		stderr, file := lastingStderr(cmd.ErrOrStderr())
+		e.Stderr, e.StderrFile = relay.Logger(config.NewLogger(&e.voter, stderr).With("candidate", e.name)), file
 		defer relay.Flush(e.Stderr, relay.FlushMax)
 	}
 	ctx, err := e.prepare(cmd.Context(), user)

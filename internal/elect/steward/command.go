@@ -330,6 +330,7 @@ func (c *command) variables() []string {
 // start runs the command.
 func (c *command) start(token int64) {
 	c.token = token
+	noteTerm(c.watchdog, c.enclosure.Mark, c.Election, token)
 	c.stepped()
 	if !c.closed && c.gate.Open(c.variables()...) != nil { // something has killed the gate
 		c.gate.Close()
@@ -409,6 +410,7 @@ func (c *command) sweep() {
 
 // finish releases the term, and decides what follows.
 func (c *command) finish(code int, status syscall.WaitStatus) {
+	noteTerm(c.watchdog, c.enclosure.Mark, c.Election, 0)
 	if !c.lost {
 		reason, detail := commandEnding(code, status)
 		c.history.tell(c.Election, c.token, reason, detail)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"os"
 	"time"
 
 	"google.golang.org/grpc"
@@ -120,6 +121,8 @@ type Config struct {
 	Log *slog.Logger // must not block
 	// Stderr is a log that outlasts the application, and does not block. Only Stdio needs it.
 	Stderr *slog.Logger
+	// StderrFile is where that log leads, for the watchdog.
+	StderrFile *os.File
 	// LogLines, if not nil, is where Log ends up. It passes the records to the application.
 	LogLines *LogLines
 	// Clock, if not nil, replaces process.Now. It is only for Serve, since watchdogs read the kernel's clock.

@@ -3,6 +3,7 @@ package steward
 import (
 	"errors"
 	"fmt"
+	"os"
 
 	"veche/internal/daemon/cli"
 	"veche/internal/sys/process"
@@ -21,7 +22,7 @@ const weakerContainment = "the command is contained without a cgroup, so its pro
 func (c *command) contain() (dismantle func(), err error) {
 	var watchdog *process.Watchdog
 	if process.Guarded { // before the cgroup exists, so that it is removed whenever this process dies
-		if watchdog, err = c.family.NewWatchdog(c.enclosure); err != nil {
+		if watchdog, err = c.family.NewWatchdog(c.enclosure, os.Stderr); err != nil {
 			return nil, &cli.Error{Code: 126, Text: fmt.Sprintf("the command's watchdog cannot be started: %v", err)}
 		}
 	}
@@ -89,5 +90,18 @@ func (c *command) logContainment(noCgroup error, watchdog *process.Watchdog) {
 	}
 	if !watchdog.Shell {
 		c.cfg.Log.Warn("without /bin/sh the watchdog runs veche itself, so processes that leave the command's group survive if every veche is killed")
+	}
+}
+
+// noteTerm leaves the line with which a watchdog explains its kill of a term's processes. w may be nil.
+// The token 0 removes the line.
+func noteTerm(w *process.Watchdog, mark process.Mark, election string, token int64) {
+	switch {
+	case w == nil:
+	case token == 0:
+		w.Note(mark, "")
+	default:
+		w.Note(mark, fmt.Sprintf("veche: veche elect has died, so all programs of the term %d of the election %.200q "+
+			"were killed; stop it with SIGTERM instead, and raise --ttl if it was paused", token, election))
 	}
 }

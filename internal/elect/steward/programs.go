@@ -56,7 +56,7 @@ func (p *programs) bind(app *process.Ancestor, m message) error {
 		}
 		return err
 	}
-	if err := errors.Join(t.Add(program), p.guard(t.Mark)); err != nil {
+	if err := errors.Join(t.Add(program), p.guard(m.election, t)); err != nil {
 		p.warn(m, err)
 	}
 	t.roots.Add(program.PID)
@@ -91,15 +91,16 @@ func (p *programs) takeMark() (mark process.Mark) {
 }
 
 // guard prepares for the steward's own failure, unless it has.
-func (p *programs) guard(mark process.Mark) (err error) {
+func (p *programs) guard(name string, t *termPrograms) (err error) {
 	if p.family == nil {
 		p.family, err = process.NewFamily()
 	}
 	if err == nil && p.watchdog == nil && process.Guarded {
-		if p.watchdog, err = p.family.NewWatchdog(process.Enclosure{Mark: mark.First()}); err == nil {
+		if p.watchdog, err = p.family.NewWatchdog(process.Enclosure{Mark: t.Mark.First()}, p.cfg.StderrFile); err == nil {
 			p.addSweeper(p.watchdog)
 		}
 	}
+	noteTerm(p.watchdog, t.Mark, name, t.token)
 	if err == nil && p.deadline == nil {
 		p.deadline, err = process.NewDeadline()
 	}
@@ -156,6 +157,7 @@ func (p *programs) pursue(name string, t *termPrograms, wait time.Duration) {
 		p.after(process.ReviewEvery, func() { p.pursue(name, t, 0) })
 		return
 	}
+	noteTerm(p.watchdog, t.Mark, name, 0)
 	delete(p.terms, name)
 	p.free = append(p.free, t.Mark)
 }

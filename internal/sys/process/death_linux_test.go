@@ -29,7 +29,7 @@ func TestAncestor_Process1CannotBeKilled(t *testing.T) {
 // largeSteward prints its mark, and whether it has outgrown its watchdog before and after it takes memory.
 func largeSteward() {
 	e := Enclosure{Mark: NewMark()}
-	w := must(must(NewFamily()).NewWatchdog(e))
+	w := must(must(NewFamily()).NewWatchdog(e, os.Stderr))
 	before := w.Outgrown()
 	must(unix.Mmap(-1, 0, 2*largeBytes, unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON|unix.MAP_POPULATE))
 	after := w.Outgrown()

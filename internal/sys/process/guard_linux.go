@@ -56,3 +56,12 @@ func (d *Deadline) Set(at time.Duration) error {
 	}
 	return nil
 }
+
+// memoryFile returns a file that needs no writable disk, or nil if the kernel refuses one.
+func memoryFile(name string) *os.File {
+	fd, err := unix.MemfdCreate(name, unix.MFD_CLOEXEC)
+	if err != nil {
+		return nil
+	}
+	return os.NewFile(uintptr(fd), name)
+}

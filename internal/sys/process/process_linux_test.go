@@ -49,7 +49,7 @@ var roles = map[string]func(){
 	},
 	"steward of a daemon": func() {
 		e := Enclosure{Mark: NewMark()}
-		must(must(NewFamily()).NewWatchdog(e))
+		must(must(NewFamily()).NewWatchdog(e, os.Stderr))
 		fmt.Println(e.Mark)
 	},
 	"large steward": largeSteward,

@@ -1,6 +1,7 @@
 package process
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"os"
@@ -33,16 +34,18 @@ type Watchdog struct {
 	// Shell is false if there is no /bin/sh. The watchdog then runs this program, and is killed with it.
 	Shell bool
 
-	family    *Family
-	enclosure Enclosure
-	dismissed chan struct{}
-	keepers   sync.WaitGroup
-	sweeper   bool // AddSweeper has been called
+	family        *Family
+	enclosure     Enclosure
+	notes, stderr *os.File // see notes.go
+	dismissed     chan struct{}
+	keepers       sync.WaitGroup
+	sweeper       bool // AddSweeper has been called
 }
 
-// NewWatchdog starts a watchdog.
-func (f *Family) NewWatchdog(e Enclosure) (*Watchdog, error) {
-	w := &Watchdog{Shell: true, family: f, enclosure: e, dismissed: make(chan struct{})}
+// NewWatchdog starts a watchdog, which prints its notes to stderr.
+func (f *Family) NewWatchdog(e Enclosure, stderr *os.File) (*Watchdog, error) {
+	w := &Watchdog{Shell: true, family: f, enclosure: e, stderr: stderr, dismissed: make(chan struct{})}
+	w.notes = memoryFile("notes")
 	if w.start(true) == nil {
 		return w, nil
 	}
@@ -70,11 +73,12 @@ func (w *Watchdog) Outgrown() bool { return !w.sweeper && large(os.Getpid()) }
 func (w *Watchdog) Dismiss() {
 	close(w.dismissed)
 	w.keepers.Wait()
+	_ = w.notes.Close() // it may be nil
 }
 
 // start starts a process, and replaces it whenever it ends.
 func (w *Watchdog) start(shell bool) error {
-	begin := func() (*Child, *os.File, error) { return w.family.startWatchdog(w.enclosure, shell) }
+	begin := func() (*Child, *os.File, error) { return w.startProcess(shell) }
 	child, input, err := begin()
 	if err != nil {
 		return err
@@ -115,7 +119,8 @@ func (w *Watchdog) keep(child *Child, input *os.File) bool {
 	}
 }
 
-func (f *Family) startWatchdog(e Enclosure, shell bool) (*Child, *os.File, error) {
+func (w *Watchdog) startProcess(shell bool) (*Child, *os.File, error) {
+	e := w.enclosure
 	program, err := openSelf()
 	if err != nil {
 		return nil, nil, err
@@ -134,13 +139,13 @@ func (f *Family) startWatchdog(e Enclosure, shell bool) (*Child, *os.File, error
 	s := Start{
 		Path: "/bin/sh", Args: []string{"sh", "-c", watchdogScript, "watchdog"},
 		Env:   []string{"ENCLOSURE=" + e.String(), "CGROUP=" + e.Cgroup, "SWEEP=" + SweepArg},
-		Files: []*os.File{r, null, null, program}, Session: true, Spare: true, Wakes: true,
+		Files: []*os.File{r, null, null, program, cmp.Or(w.notes, null), w.stderr}, Session: true, Spare: true, Wakes: true,
 	}
 	if !shell {
 		s.Path, s.Args = program.Name(), []string{"sweeper", SweepArg}
 		s.Env = append(s.Env, "STEWARD="+strconv.Itoa(os.Getpid()))
 	}
-	child, err := f.Start(s)
+	child, err := w.family.Start(s)
 	if err != nil {
 		input.Close()
 		return nil, nil, err
@@ -168,6 +173,7 @@ func SweepAfterInput() int {
 	}()
 	<-ctx.Done()
 	e.Sweep()
+	printNotes()
 	return 0
 }
 
