@@ -144,14 +144,11 @@ func RacingVeche(t testing.TB) string {
 
 // CodeBlocks returns the contents of the fenced code blocks of a Markdown page, in order. It fails
 // the test unless there are n in the language, so that a new example cannot go untested.
+// The page may end in an anchor, as for PageText.
 func CodeBlocks(t testing.TB, page, language string, n int) []string {
 	t.Helper()
-	text, err := os.ReadFile(page)
-	if err != nil {
-		t.Fatal(err)
-	}
 	var blocks []string
-	for k, part := range strings.Split(string(text), "```") {
+	for k, part := range strings.Split(PageText(t, page), "```") {
 		if code, ok := strings.CutPrefix(part, language+"\n"); ok && k%2 == 1 {
 			blocks = append(blocks, code)
 		}
@@ -160,4 +157,36 @@ func CodeBlocks(t testing.TB, page, language string, n int) []string {
 		t.Fatalf("%s has %d blocks of %s; this test is for %d", page, len(blocks), language, n)
 	}
 	return blocks
+}
+
+// PageText returns the text of a Markdown file. If page ends in an anchor, such as #add-a-server, it returns only that
+// section with its subsections. The section's heading must have no punctuation.
+func PageText(t testing.TB, page string) string {
+	t.Helper()
+	file, anchor, _ := strings.Cut(page, "#")
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if anchor == "" {
+		return string(text)
+	}
+	var section strings.Builder
+	level := 0 // of the section's heading, once it is found
+	for line := range strings.Lines(string(text)) {
+		marks, title, _ := strings.Cut(strings.TrimRight(line, "\n"), " ")
+		heading := strings.HasPrefix(marks, "##") && strings.Trim(marks, "#") == ""
+		switch {
+		case heading && len(marks) <= level:
+			return section.String()
+		case level > 0:
+			section.WriteString(line)
+		case heading && strings.EqualFold(strings.ReplaceAll(title, " ", "-"), anchor):
+			level = len(marks)
+		}
+	}
+	if level == 0 {
+		t.Fatalf("%s has no section #%s", file, anchor)
+	}
+	return section.String()
 }
