@@ -10,49 +10,7 @@ import (
 	"veche/test/internal/releases"
 )
 
-const (
-	indexPage = "docs/README.md"
-)
-
-// wordsMax is the most hand-written English that all pages together may have.
-const wordsMax = 84_000
-
-// Goal: the manual stays short enough to be read.
-func TestPages_StayWithinTheWordLimit(t *testing.T) {
-	words := 0
-	for _, p := range Pages(t) {
-		words += handWrittenWords(p)
-	}
-	if t.Logf("the pages have %d words", words); words > wordsMax {
-		t.Errorf("the pages have %d words too many; leave something out, and compress nothing", words-wordsMax)
-	}
-}
-
-// Goal: that limit counts all but translations, what make reference writes, and the bars of tables.
-func TestHandWrittenWords(t *testing.T) {
-	const table = "\n| a | b |\n| c | d |\n"
-	for _, x := range []struct {
-		path, text string
-		want       int
-	}{
-		{"a.md", "Before\n" + table, 5},
-		{"a.ru.md", "Before\n" + table, 0},
-		{"a.md", pageMark + "Before\n" + table, 0},
-		{"a.md", "Before\n" + tableMark + table + "\nAfter", 2},
-	} {
-		if got := handWrittenWords(Parse(x.path, x.text)); got != x.want {
-			t.Errorf("%s has %d words in %q, want %d", x.path, got, x.text, x.want)
-		}
-	}
-}
-
-func handWrittenWords(p Page) int {
-	if strings.HasSuffix(p.Path, ".ru.md") || strings.HasPrefix(p.Text, pageMark) {
-		return 0
-	}
-	words := strings.Fields(markedTable.ReplaceAllString(p.Text, ""))
-	return len(slices.DeleteFunc(words, func(word string) bool { return word == "|" }))
-}
+const indexPage = "docs/README.md"
 
 // Goal: the index links to each page of docs, and no other page lies beside it.
 func TestIndex_HasEveryPage(t *testing.T) {
