@@ -1,9 +1,10 @@
 # Installing, releasing and packaging: see docs/start/install.md. The Makefile includes this file.
 .PHONY: install release image image-files programs have-python dist cross test-install
 
-# The tag of a release, or else the commit.
-VERSION = $(shell git describe --exact-match --match 'v[0-9]*' --dirty 2>/dev/null || \
-	echo v0.0.0-dev+$$(git describe --always --exclude '*' --dirty=.changed 2>/dev/null || echo source))
+# The tag of a release, or else the commit. Without --git-dir, git could find the user's own repository further up.
+DESCRIBE = git --git-dir=.git describe
+VERSION = $(shell $(DESCRIBE) --exact-match --match 'v[0-9]*' --dirty 2>/dev/null || \
+	echo v0.0.0-dev+$$($(DESCRIBE) --always --exclude '*' --dirty=.changed 2>/dev/null || echo source))
 # Stack traces and profiles do not need the symbols. The packages for Erlang and Python build with the same flags.
 GOBUILD = CGO_ENABLED=0 go build -trimpath -ldflags '-s -w -X main.release=$(VERSION)'
 PLATFORMS = linux/amd64 linux/arm64 darwin/amd64 darwin/arm64

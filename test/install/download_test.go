@@ -19,12 +19,12 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// Goal: the package for Erlang keeps only the program that its tag names. Otherwise it fails or warns, with advice.
+// Goal: the package for Erlang keeps only the program that its tag names. Otherwise it fails, with advice.
 // Method: run its script in the tag and in the package from Hex, with faulty mirrors and through a proxy.
 func testDownload(t *testing.T, s *standIn, tagged place, out string) {
 	const (
-		name                      = "veche_0.1.0_linux_" + runtime.GOARCH + ".gz"
-		refused, unreached, warns = "is refused, because ", "cannot be reached, because ", "To try the download again"
+		name                       = "veche_0.1.0_linux_" + runtime.GOARCH + ".gz"
+		refused, unreached, advice = "is refused: ", "cannot be reached: ", "Compile again"
 	)
 	user := newBuilder(t, tagged)
 	user.place = user.with("SSL_CERT_FILE="+s.authority, "HEX_CACERTS_PATH=")
@@ -52,10 +52,10 @@ func testDownload(t *testing.T, s *standIn, tagged place, out string) {
 		"a cut connection":       {git, from("cut"), false, true, refused + "the download has ended after"},
 		"a short file":           {git, from("short"), false, true, refused + "it is no whole gzip file"},
 		"a stalled download":     {git, from("stalled"), false, true, "nothing has come for 30 s"},
-		"a silent server":        {git, from("silent"), false, false, unreached + "there is no answer within 30 s"},
-		"a missing file":         {git, from("missing"), false, false, unreached + "the answer is 404"},
+		"a silent server":        {git, from("silent"), false, true, unreached + "there is no answer within 30 s"},
+		"a missing file":         {git, from("missing"), false, true, unreached + "the answer is 404"},
 		"endless redirects":      {hex, from("loop"), false, true, unreached + "it redirects too often"},
-		"no server for git":      {git, with("VECHE_MIRROR=http://" + dead), false, false, warns},
+		"no server for git":      {git, with("VECHE_MIRROR=http://" + dead), false, true, advice},
 		"no server for Hex":      {hex, with("VECHE_MIRROR=http://" + dead), false, true, "connection refused"},
 		"no URL":                 {hex, with("VECHE_MIRROR=/srv/files"), false, true, "is no URL that begins with"},
 		"an unknown authority":   {hex, with("SSL_CERT_FILE="), false, true, "TLS has failed with unknown_ca"},
@@ -66,7 +66,7 @@ func testDownload(t *testing.T, s *standIn, tagged place, out string) {
 		"a proxy for a mirror":   {hex, append(from("good"), "http_proxy="+dead), false, true, "the proxy in http_proxy"},
 		"an exempt host":         {hex, with("https_proxy="+dead, "no_proxy=a.test, localhost"), true, false, s.URL},
 		"a host that ends alike": {hex, with("ALL_PROXY="+dead, "NO_PROXY=host"), false, true, "the proxy in ALL_PROXY"},
-		"a changed program":      {changed + "/clients/erlang/veche", nil, false, false, "because Go is not on the path"},
+		"a changed program":      {changed + "/clients/erlang/veche", nil, false, true, "because Go is not on the path"},
 	} {
 		t.Run(title, func(t *testing.T) {
 			t.Parallel()
@@ -83,25 +83,15 @@ func testDownload(t *testing.T, s *standIn, tagged place, out string) {
 			}
 		})
 	}
-	t.Run("no server, but Go", func(t *testing.T) {
-		t.Parallel()
-		priv, b := t.TempDir(), user.withGo()
-		b.place = place{git, b.env}.with("GOFLAGS=" + os.Getenv("GOFLAGS")) // shares the compilation with make
-		has(t, b.with("VECHE_MIRROR=http://"+dead).say(t, "escript", "src/build_program.escript", priv), unreached, "Building")
-		application{place: place{dir: priv}}.hasOneProgram(t, version)
-	})
 }
 
 // newMirror returns the URL of a server whose directories each have a fault, except for good and guarded.
 func newMirror(t *testing.T, file []byte) string {
-	var other bytes.Buffer
-	w := gzip.NewWriter(&other)
-	_, _ = w.Write([]byte("#!/bin/sh\n"))
-	must(t, w.Close())
+	other := gzipped(t, "#!/bin/sh\n")
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		fault, _, _ := strings.Cut(r.URL.Path[1:], "/"+version+"/veche_")
 		_, password, _ := r.BasicAuth()
-		body, found := map[string][]byte{"good": file, "guarded": file, "other": other.Bytes(), "page": []byte("<html>"),
+		body, found := map[string][]byte{"good": file, "guarded": file, "other": other, "page": []byte("<html>"),
 			"short": file[:len(file)/2], "cut": file[:len(file)/2], "stalled": file[:len(file)/2], "silent": nil}[fault]
 		switch {
 		case fault == "loop":
@@ -120,6 +110,14 @@ func newMirror(t *testing.T, file []byte) string {
 	}))
 	t.Cleanup(server.Close)
 	return server.URL
+}
+
+func gzipped(t *testing.T, text string) []byte {
+	var file bytes.Buffer
+	w := gzip.NewWriter(&file)
+	_, _ = w.Write([]byte(text))
+	must(t, w.Close())
+	return file.Bytes()
 }
 
 // newProxy returns the address of a proxy that opens tunnels to localhost for one user.

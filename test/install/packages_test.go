@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"strings"
 	"testing"
@@ -17,7 +18,7 @@ import (
 
 const (
 	platform = runtime.GOOS + "/" + runtime.GOARCH
-	noGo     = "lacks its program, because Go is not on the path.\nTo include it, install Go"
+	noGo     = "lacks its program, because Go is not on the path.\nInstall Go"
 )
 
 // Goal: the packages of make dist bring the program along. Method: make both kinds of release and a
@@ -59,14 +60,13 @@ func testBuiltPackages(t *testing.T, user builder, dist string) {
 }
 
 // Goal: from a git URL, the packages build the program if Go is there. Otherwise they say what to do,
-// and the build succeeds. Method: the lines of a98f0ad's manual, with and without Go.
+// and the build fails. Method: the lines of a98f0ad's manual, with and without Go.
 func testGitPackages(t *testing.T, user builder, repo place, installed string) {
 	t.Run("rebar3", func(t *testing.T) {
 		t.Parallel()
 		origin := clone(t, repo)
 		p := user.project(t, "rebar3", fmt.Sprintf(`{deps, [{veche, {git_subdir, "file://%s", {branch, "main"}, "clients/erlang/veche"}}]}.`, origin.dir))
-		contains(t, p.say(t, "rebar3", "compile"), noGo)
-		must(t, os.RemoveAll(filepath.Join(p.dir, "_build")))
+		contains(t, p.fails(t, "rebar3", "compile"), noGo)
 		app, want := p.withGo().rebarRelease(t), devVersion(t, origin)
 		app.without(t, p.dir, origin.dir).elects(t)
 		app.hasOneProgram(t, want)
@@ -78,13 +78,10 @@ func testGitPackages(t *testing.T, user builder, repo place, installed string) {
 		p.say(t, "mix", "deps.get")
 		app, want := p.withGo().mixRelease(t), devVersion(t, origin)
 
-		// Without Go, the warning shows each attempt to build, and that costs no time.
-		if out := p.say(t, "mix", "deps.compile", "veche"); strings.Contains(out, noGo) {
-			t.Errorf("the same commit is built again:\n%s", out)
-		}
+		p.say(t, "mix", "deps.compile", "veche") // without Go, so the same commit is not built again
 		origin.run(t, "git", "-c", "user.name=Test", "-c", "user.email=test@"+host, "commit", "--quiet", "--allow-empty", "-m", "newer")
 		p.say(t, "mix", "deps.update", "veche")
-		contains(t, p.say(t, "mix", "compile"), noGo)
+		contains(t, p.fails(t, "mix", "compile"), noGo)
 		equal(t, "the old commit's program", p.run(t, "find", "_build", "-type", "f", "-name", "veche"), "")
 
 		app.without(t, p.dir, origin.dir).elects(t)
@@ -94,7 +91,8 @@ func testGitPackages(t *testing.T, user builder, repo place, installed string) {
 		t.Parallel()
 		origin, p := clone(t, repo), user.project(t, "pip", "")
 		app, url := p.environment(t), "git+file://"+origin.dir+"#subdirectory=clients/python"
-		contains(t, strings.ReplaceAll(p.pip(t, app, "--verbose", url), "\n  ", "\n"), noGo)
+		contains(t, regexp.MustCompile(`\n +`).ReplaceAllString(p.fails(t, python, app.pipInstall(url)...), "\n"), noGo)
+		p.with("VECHE_PLATFORM=none").say(t, python, app.pipInstall(url)...)
 		app.needsProgram(t, installed)
 		if _, err := os.Stat(filepath.Join(app.dir, "bin/veche")); err == nil {
 			t.Error("a command without a program hides that on the path")

@@ -83,7 +83,11 @@ func (b builder) environment(t *testing.T) application {
 }
 
 func (b builder) pip(t *testing.T, app application, args ...string) string {
-	return b.say(t, python, append([]string{"-m", "pip", "--python", app.command[0], "install", "--no-index"}, args...)...)
+	return b.say(t, python, app.pipInstall(args...)...)
+}
+
+func (a application) pipInstall(args ...string) []string {
+	return append([]string{"-m", "pip", "--python", a.command[0], "install", "--no-index"}, args...)
 }
 
 // application is a release or a virtual environment, whose command ends once it has been the master.
@@ -122,7 +126,7 @@ func (a application) elects(t *testing.T, env ...string) {
 
 // needsProgram checks that the application says how to get a program, and works with one on the path.
 func (a application) needsProgram(t *testing.T, dir string) {
-	if out, err := a.start(t); err == nil || !strings.Contains(out, "nor on the path. Install Go") {
+	if out, err := a.start(t); err == nil || !strings.Contains(out, "nor on the path. Install the program") {
 		t.Errorf("without a program: %v\n%s", err, out)
 	}
 	a.elects(t, "PATH="+a.path+":"+dir)
@@ -183,6 +187,16 @@ func (p place) say(t *testing.T, name string, args ...string) string {
 	out, err := p.try(t, name, args...)
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
+	}
+	return out
+}
+
+// fails is try for a command that must fail.
+func (p place) fails(t *testing.T, name string, args ...string) string {
+	t.Helper()
+	out, err := p.try(t, name, args...)
+	if err == nil {
+		t.Fatalf("%s has succeeded:\n%s", name, out)
 	}
 	return out
 }

@@ -1,8 +1,6 @@
 """The build backend (PEP 517), which pip runs to install from a git URL or a checkout.
 
-It builds the program with Go. If it cannot, it warns and leaves the program out, since the user may
-have one elsewhere. It fails instead for a platform that VECHE_PLATFORM names, and for a published
-release that has a wheel for this machine. It downloads nothing.
+It builds the program with Go, and fails if it cannot, unless VECHE_PLATFORM is none. It downloads nothing.
 """
 
 from __future__ import annotations
@@ -25,11 +23,8 @@ from veche_wheel import PROGRAM, PROJECT, TAGS
 _VERSION = "0.1.0"
 _TOP = PROJECT.parent.parent
 
-_ADVICE = """To include it, install Go 1.26 or later (https://go.dev/dl/), and repeat pip install with
---force-reinstall --no-cache-dir. The wheel of a published release needs no Go.
-Or put veche on the path, or name it in VECHE_PROGRAM, where your application runs.
-VECHE_PLATFORM=none turns this warning off.
-For an image without Go, see Veche's docs/elect/containers.md."""
+_ADVICE = """With VECHE_PLATFORM=none, the package installs without the program; then put veche on the path
+where your application runs. See Veche's docs/start/install.md."""
 
 
 class _NoProgram(Exception):
@@ -40,21 +35,14 @@ def build_wheel(
     wheel_directory: str, config_settings: object = None, metadata_directory: object = None
 ) -> str:
     version, release = _versions()
-    files, wanted = veche_wheel.modules(), os.environ.get("VECHE_PLATFORM")
-    target = wanted or _host()
+    files, target = veche_wheel.modules(), os.environ.get("VECHE_PLATFORM") or _host()
     if target != "none":
         try:
             files[PROGRAM] = _build(target, release)
         except _NoProgram as error:
-            if url := veche_wheel.published().get(target):
-                sys.exit(
-                    f"veche: the program cannot be built, because {error}\n"
-                    f"Install the release's wheel, which needs no Go:\n  pip install {url}\n"
-                    "Or set VECHE_PLATFORM=none, and put veche on the path where your application runs."
-                )
-            if wanted:
-                sys.exit(f"veche: VECHE_PLATFORM is {wanted}, but {error}")
-            _warn(f"warning: the package veche lacks its program, because {error}\n{_ADVICE}")
+            url = veche_wheel.published().get(target)
+            wheel = f"Install the release's wheel, which needs no Go:\n  pip install {url}\n" if url else ""
+            sys.exit(f"veche: the package lacks its program, because {error}\n{wheel}{_ADVICE}")
     return veche_wheel.write(wheel_directory, version, files, target if PROGRAM in files else None)
 
 
@@ -108,7 +96,9 @@ def _build(target: str, release: str) -> bytes:
     if not (_TOP / "cmd/veche").is_dir():
         raise _NoProgram("this copy of the package is not inside Veche's source.")
     if not shutil.which("go"):
-        raise _NoProgram("Go is not on the path.")
+        raise _NoProgram(
+            "Go is not on the path.\nInstall Go 1.26 or later (https://go.dev/dl/), or use a release."
+        )
     system, processor = target.split("/")
     variables = {**os.environ, "GOOS": system, "GOARCH": processor, "CGO_ENABLED": "0", "GOWORK": "off"}
     with tempfile.TemporaryDirectory() as directory:
@@ -120,10 +110,3 @@ def _build(target: str, release: str) -> bytes:
         if go.returncode != 0:
             raise _NoProgram(f"go build has failed:\n{go.stderr.decode(errors='replace').rstrip()}")
         return program.read_bytes()
-
-
-def _warn(text: str) -> None:
-    print(text, file=sys.stderr)
-    if not sys.stderr.isatty():  # pip shows the output of a successful build only with --verbose
-        with contextlib.suppress(OSError), open("/dev/tty", "w") as terminal:
-            print(f"\n{text}", file=terminal)

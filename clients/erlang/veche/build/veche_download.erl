@@ -4,12 +4,14 @@
 
 -export([program/2]).
 
-%% A download ends if the server is silent for this long, or at the latest after the second time.
+%% An attempt ends if the server is silent for this long. All attempts end at the latest after the second time.
 -define(SILENCE_MS, 30_000).
 -define(TOTAL_MS, 900_000).
 %% A program takes about a fifth of this when it is unpacked.
 -define(BYTES_MAX, 256_000_000).
 -define(REDIRECTS_MAX, 5).
+%% The pauses before the second and the third attempt.
+-define(PAUSES_MS, [1_000, 4_000]).
 
 %% With `unreachable', nothing of the file has arrived. With `damaged', something else than the program has.
 -type failure() :: {unreachable | damaged, Why :: unicode:chardata()}.
@@ -17,9 +19,24 @@
 %% Returns the program, if the gzip file at Url has one with that SHA-256. It writes no file.
 -spec program(string(), string()) -> {ok, binary()} | failure().
 program(Url, Sha256) ->
+    repeat(Url, Sha256, erlang:monotonic_time(millisecond) + ?TOTAL_MS, ?PAUSES_MS).
+
+-spec repeat(string(), string(), integer(), [pos_integer()]) -> {ok, binary()} | failure().
+repeat(Url, Sha256, Deadline, Pauses) ->
+    Result = attempt(Url, Sha256, Deadline),
+    case {Result, Pauses, erlang:monotonic_time(millisecond) < Deadline} of
+        {{Failure, Why}, [Pause | Later], true} when Failure =/= ok ->
+            io:format(standard_error, "Trying again in ~s, because ~ts.~n", [seconds(Pause), Why]),
+            timer:sleep(Pause),
+            repeat(Url, Sha256, Deadline, Later);
+        _ ->
+            Result
+    end.
+
+-spec attempt(string(), string(), integer()) -> {ok, binary()} | failure().
+attempt(Url, Sha256, Deadline) ->
     try
         lists:foreach(fun start/1, [crypto, ssl, inets]),
-        Deadline = erlang:monotonic_time(millisecond) + ?TOTAL_MS,
         Program = gunzip(fetch(Url, ?REDIRECTS_MAX, Deadline)),
         case string:lowercase(binary_to_list(binary:encode_hex(crypto:hash(sha256, Program)))) of
             Sha256 -> {ok, Program};
@@ -43,15 +60,17 @@ fetch(_Url, Redirects, _Deadline) when Redirects < 0 ->
 fetch(Url, Redirects, Deadline) ->
     #{scheme := Scheme, host := Host} = parse("the address", Url, ["http", "https"]),
     {Via, Proxy, Login} = proxy(Scheme, Host),
-    Profile = list_to_atom("veche_" ++ integer_to_list(Redirects)),
+    Profile = list_to_atom("veche_" ++ integer_to_list(erlang:unique_integer([positive]))),
     {ok, _} = inets:start(httpc, [{profile, Profile}]),
     ok = httpc:set_options(Proxy, Profile),
     Options = [{autoredirect, false} | Login] ++ [{ssl, tls()} || Scheme =:= "https"],
     Stream = [{sync, false}, {stream, self}],
-    case answer(httpc:request(get, {Url, [{"user-agent", "veche"}]}, Options, Stream, Profile)) of
+    try answer(httpc:request(get, {Url, [{"user-agent", "veche"}]}, Options, Stream, Profile)) of
         {body, Id} -> body(Id, [], 0, Deadline);
         {redirect, Location} -> fetch(uri_string:resolve(Location, Url), Redirects - 1, Deadline);
         {error, Why} -> throw({unreachable, [Why, Via]})
+    after
+        inets:stop(httpc, Profile) % so that an abandoned download does not go on
     end.
 
 -spec answer({ok, reference()} | {error, term()}) ->

@@ -5,57 +5,34 @@
 %% application's directory. The program comes from the first of these that the package has:
 %%
 %%   programs.config   A package of make dist unpacks the program.
-%%   release.config    A published release downloads it. From git, it goes on if the download cannot be reached.
+%%   release.config    A published release downloads it.
 %%   Veche's source    A package from git builds it with Go.
 %%
-%% If the package has no program for this machine, the script only warns, since the user may have one elsewhere.
-%% It fails for a platform that VECHE_PLATFORM names, and for a download that is damaged or has no substitute.
+%% The script fails if it cannot provide the program, unless VECHE_PLATFORM is none.
 -mode(compile).
 
 %% The top of Veche's source. In a sparse checkout only git has its files.
 -define(TOP, "../../..").
 
 -define(ADVICE,
-    "To include it, install Go 1.26 or later (https://go.dev/dl/), remove _build and compile again.\n"
-    "Or put veche on the path, or name it in VECHE_PROGRAM or the setting program, where your\n"
-    "application runs. VECHE_PLATFORM=none turns this warning off.\n"
-    "For an image without Go, see Veche's docs/elect/containers.md."
-).
-
--define(RETRY_ADVICE,
-    "\nTo try the download again, remove _build and compile. VECHE_MIRROR can name a copy of the release's files.\n"
-    "The program can also be built instead."
-).
-
--define(DOWNLOAD_ADVICE,
-    "Compile again, or name a copy of the release's files in VECHE_MIRROR. With VECHE_PLATFORM=none, the package\n"
-    "downloads nothing; then put veche on the path where your application runs."
+    "With VECHE_PLATFORM=none, the package compiles without the program; then put veche on the path where your\n"
+    "application runs. See Veche's docs/start/install.md."
 ).
 
 -spec main([string()]) -> ok.
 main([Directory]) ->
     Priv = filename:absname(Directory),
     ok = io:setopts(standard_error, [{encoding, unicode}]),
-    Wanted = os:getenv("VECHE_PLATFORM", ""),
     try
-        case Wanted of
+        case os:getenv("VECHE_PLATFORM", "") of
             "none" -> clear(Priv);
             "" -> provide(Priv, host());
-            _ -> provide(Priv, Wanted)
+            Wanted -> provide(Priv, Wanted)
         end
     catch
-        throw:{fatal, Why} ->
-            clear(Priv),
-            say("veche: ~ts~n~s", [Why, ?DOWNLOAD_ADVICE]),
-            halt(1);
-        throw:Why when Wanted =:= "" ->
-            clear(Priv),
-            say("warning: the application veche lacks its program, because ~ts~n~s", [Why, ?ADVICE]),
-            filelib:is_file("release.config") orelse say("The tag of a published release needs no Go.", []),
-            ok;
         throw:Why ->
             clear(Priv),
-            say("veche: VECHE_PLATFORM is ~ts, but ~ts", [Wanted, Why]),
+            say("veche: the package lacks its program, because ~ts~n~s", [Why, ?ADVICE]),
             halt(1)
     end.
 
@@ -69,13 +46,14 @@ load(File) ->
 
 %% The file VERSION is written last, and tells whether the program is up to date.
 provide(Priv, Platform) ->
-    re:run(Platform, "^\\w+/\\w+$", [unicode]) =/= nomatch orelse throw("a platform is written like linux/arm64."),
+    re:run(Platform, "^\\w+/\\w+$", [unicode]) =/= nomatch orelse
+        throw(["VECHE_PLATFORM is ", Platform, ", but a platform is written like linux/arm64."]),
     Program = filename:join([Priv, Platform, "veche"]),
     Stamp = filename:join([Priv, Platform, "VERSION"]),
     {Version, Make} =
         case {file:consult("programs.config"), release()} of
             {{ok, [{Packaged, Parts}]}, _} -> {Packaged, fun() -> unpack(Parts, Platform, Priv, Program) end};
-            {{error, enoent}, {Tag, Files}} -> {Tag, fun() -> download(Tag, Files, Platform, Priv, Program) end};
+            {{error, enoent}, {Tag, Files}} -> from_release(Tag, Files, Platform, Priv, Program);
             {{error, enoent}, none} -> from_source(version(), Platform, Priv, Program)
         end,
     case is_fixed(Version) andalso file:read_file(Stamp) =:= {ok, list_to_binary(Version)} of
@@ -102,12 +80,12 @@ clear(Priv) ->
 unpack(Parts, Platform, Priv, Program) ->
     case lists:keyfind(Platform, 1, Parts) of
         {_, Packages} -> ok = file:write_file(Program, zlib:gunzip([part(P) || P <- Packages]));
-        false -> throw(only_for(Parts))
+        false -> throw(only_for(Parts, Platform))
     end,
     copy_licences(Priv).
 
-only_for(Programs) ->
-    ["this package has it only for ", lists:join(", ", [element(1, P) || P <- Programs]), "."].
+only_for(Programs, Platform) ->
+    ["this release has it only for ", lists:join(", ", [element(1, P) || P <- Programs]), ", and not for ", Platform, "."].
 
 copy_licences(Priv) ->
     [{ok, _} = file:copy(Name, filename:join(Priv, Name)) || Name <- ["LICENSE", "THIRD-PARTY.txt"]].
@@ -122,7 +100,7 @@ part(Package) ->
 release() ->
     case file:consult("release.config") of
         {ok, [{Tag, Files}]} ->
-            case git(["diff", "--raw", "refs/tags/" ++ Tag, "--", ".", ":!clients"]) of
+            case source() =/= none andalso git(["diff", "--raw", "refs/tags/" ++ Tag, "--", ".", ":!clients"]) of
                 {ok, ":" ++ _Change} -> none;
                 _ -> {Tag, Files}
             end;
@@ -130,43 +108,30 @@ release() ->
             none
     end.
 
-download(Tag, Files, Platform, Priv, Program) ->
-    case {fetch(Tag, Files, Platform), source()} of
-        {{ok, Bytes}, _} ->
-            ok = file:write_file(Program, Bytes),
-            copy_licences(Priv);
-        {{absent, Why}, none} ->
-            throw(Why);
-        {{Failure, Why}, Source} when Failure =:= damaged; Source =:= none ->
-            throw({fatal, Why});
-        {{Failure, Why}, _} ->
-            say("veche: ~ts Trying to build it with Go.", [Why]),
-            {Tag, Build} = from_source(Tag, Platform, Priv, Program),
-            try
-                Build()
-            catch
-                throw:Also when Failure =:= unreachable -> throw(["its download has failed, and ", Also, ?RETRY_ADVICE])
-            end
+%% A checkout of a release can still build the program for a platform that the release lacks.
+from_release(Tag, Files, Platform, Priv, Program) ->
+    case {lists:keyfind(Platform, 1, Files), source()} of
+        {{_, Url, Sha256}, _} -> {Tag, fun() -> download(mirrored(Url, Tag), Sha256, Priv, Program) end};
+        {false, none} -> throw(only_for(Files, Platform));
+        {false, _} -> from_source(Tag, Platform, Priv, Program)
     end.
 
-fetch(Tag, Files, Platform) ->
-    case lists:keyfind(Platform, 1, Files) of
-        false ->
-            {absent, only_for(Files)};
-        {_, Original, Sha256} ->
-            Url =
-                case string:trim(os:getenv("VECHE_MIRROR", ""), trailing, "/") of
-                    "" -> Original;
-                    Mirror -> lists:append([Mirror, "/", Tag, "/", filename:basename(Original)])
-                end,
-            Shown = re:replace(Url, "(^|//)[^/]*@", "\\1", [unicode, {return, list}]), % without a password
-            say("Downloading the program veche from ~ts", [Shown]),
-            case (load("build/veche_download.erl")):program(Url, Sha256) of
-                {ok, Bytes} -> {ok, Bytes};
-                {damaged, Why} -> {damaged, [Shown, " is refused, because ", Why, "."]};
-                {unreachable, Why} -> {unreachable, [Shown, " cannot be reached, because ", Why, "."]}
-            end
+mirrored(Url, Tag) ->
+    case string:trim(os:getenv("VECHE_MIRROR", ""), trailing, "/") of
+        "" -> Url;
+        Mirror -> lists:append([Mirror, "/", Tag, "/", filename:basename(Url)])
     end.
+
+download(Url, Sha256, Priv, Program) ->
+    Shown = re:replace(Url, "(^|//)[^/]*@", "\\1", [unicode, {return, list}]), % without a password
+    say("Downloading the program veche from ~ts", [Shown]),
+    Advice = ".\nCompile again, or name a copy of the release's files in VECHE_MIRROR.",
+    case (load("build/veche_download.erl")):program(Url, Sha256) of
+        {ok, Bytes} -> ok = file:write_file(Program, Bytes);
+        {damaged, Why} -> throw([Shown, " is refused: ", Why, Advice]);
+        {unreachable, Why} -> throw([Shown, " cannot be reached: ", Why, Advice])
+    end,
+    copy_licences(Priv).
 
 from_source(Version, Platform, Priv, Program) ->
     Build = fun(Source) -> build(Source, Platform, Version, Program) end,
@@ -176,11 +141,13 @@ from_source(Version, Platform, Priv, Program) ->
         none -> throw("this copy of the package is not inside a checkout of Veche.")
     end.
 
+%% In deps/veche, the directory TOP is not Veche's, and may be the top of the user's own repository.
 source() ->
-    case {filelib:is_dir(?TOP ++ "/cmd/veche"), git(["cat-file", "-e", "HEAD:cmd/veche"])} of
+    InPlace = lists:suffix("/clients/erlang/veche", filename:absname("")),
+    case InPlace andalso {filelib:is_dir(?TOP ++ "/cmd/veche"), git(["cat-file", "-e", "HEAD:cmd/veche"])} of
         {true, _} -> whole;
         {false, {ok, _}} -> sparse;
-        {false, {error, _}} -> none
+        _ -> none
     end.
 
 %% The version that make would give the program.
@@ -214,7 +181,8 @@ build(Source, Platform, Version, Program) ->
     succeed("go build", run("go", ["build" | Flags] ++ ["./cmd/veche"], [{cd, Source}, {env, Variables}])).
 
 need_go() ->
-    os:find_executable("go") =/= false orelse throw("Go is not on the path.").
+    os:find_executable("go") =/= false orelse
+        throw("Go is not on the path.\nInstall Go 1.26 or later (https://go.dev/dl/), or use a release.").
 
 succeed(_Command, {ok, _}) -> ok;
 succeed(Command, {error, Output}) -> throw([Command, " has failed:\n", Output]).

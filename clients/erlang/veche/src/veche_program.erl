@@ -5,10 +5,9 @@
 -export([program/1, platform/0]).
 
 -define(ADVICE,
-    "veche is neither in this application nor on the path. Install Go 1.26 or later, remove _build and "
-    "compile again; or give the program's path in the setting program or in VECHE_PROGRAM. "
-    "A published release needs no Go: if its download has failed, remove _build and compile again. "
-    "For an image without Go, see Veche's docs/elect/containers.md"
+    "veche is neither in this application nor on the path. Install the program, or give its path in the "
+    "setting program or in VECHE_PROGRAM; or remove _build, and compile for this platform without "
+    "VECHE_PLATFORM. See Veche's docs/start/install.md"
 ).
 
 %% @doc Returns the first of: the setting, VECHE_PROGRAM, the application's own program, veche on the

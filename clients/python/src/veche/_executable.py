@@ -21,10 +21,9 @@ def find(program: str | os.PathLike[str] | None) -> str:
     if shutil.which("veche"):
         return "veche"
     raise Error(
-        "the program veche is neither in this package nor on the path. Install Go 1.26 or later, and repeat"
-        " pip install with --force-reinstall --no-cache-dir; or install a wheel for this platform; or give"
-        " the program's path in the argument program or in VECHE_PROGRAM."
-        " For an image without Go, see Veche's docs/elect/containers.md"
+        "the program veche is neither in this package nor on the path. Install the program, or give its path"
+        " in the argument program or in VECHE_PROGRAM; or install the package again without VECHE_PLATFORM,"
+        " with --force-reinstall --no-cache-dir. See Veche's docs/start/install.md"
     )
 
 
