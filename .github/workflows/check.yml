@@ -24,7 +24,20 @@ jobs:
     container:
       image: golang:1.26-bookworm
       options: --privileged --init --shm-size 2g --volume /dev:/dev
+      volumes:
+        - /usr/local/lib/android:/unused/android
+        - /usr/local/.ghcup:/unused/haskell
+        - /usr/share/dotnet:/unused/dotnet
+        - /usr/share/swift:/unused/swift
     steps:
+      # Some runners have only 13 GB free, which the caches exceed.
+      - name: Delete tools of the runner that no stage uses
+        run: find /unused -mindepth 2 -delete && df -h .
+      # Ubuntu 24.04 refuses them to an ordinary user, also in a privileged container.
+      - name: Allow user namespaces
+        run: |
+          setting=/proc/sys/kernel/apparmor_restrict_unprivileged_userns
+          [ ! -e $setting ] || echo 0 >$setting
       - uses: actions/checkout@v6
         with:
           fetch-depth: 0 # the tests build earlier releases

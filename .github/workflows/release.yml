@@ -1,4 +1,4 @@
-# Publishes a release; see docs/design/publishing.md. Only the first job runs the compiler, and it can write nothing.
+# Publishes a release; see CONTRIBUTING.md. Only the first job runs the compiler, and it can write nothing.
 name: release
 
 on:
@@ -39,6 +39,8 @@ jobs:
         with:
           init-shell: none
           post-cleanup: none
+      - name: Allow user namespaces, which buildah needs
+        run: sudo sysctl -e -w kernel.apparmor_restrict_unprivileged_userns=0
       - run: make publish-files VERSION="$VERSION"
         env:
           PYPI: ${{ vars.PYPI }}
