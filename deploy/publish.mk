@@ -1,4 +1,4 @@
-# What the workflows in .github run: see docs/design/publishing.md. The Makefile includes this file.
+# What the workflows in .github run: see CONTRIBUTING.md. The Makefile includes this file.
 # GitHub sets the variables that begin with GITHUB_. Each target can be repeated after a failure.
 .PHONY: ci publish-files publish-release publish-image publish-hex tagged-files have-version
 
@@ -12,6 +12,9 @@ IMAGE = $(REGISTRY)/$(shell echo '$(GITHUB_REPOSITORY)' | tr '[:upper:]' '[:lowe
 HEX_API = https://hex.pm/api
 OUT = $(CURDIR)/bin/publish
 TAG_REF = refs/tags/$(VERSION)
+PRERELEASE = $(findstring -,$(VERSION))
+# The pages of the main branch mean the latest release. That is the highest version, and never a pre-release.
+LATEST = $(if $(wildcard $(OUT)/latest),true,false)
 # A pre-release counts only until the first other release.
 NEWEST = git -c versionsort.suffix=- tag --list --sort=-version:refname 'v[0-9]*' | \
 	awk 'NR == 1 { first = $$0 } !/-/ { first = $$0; exit } END { print first }'
@@ -47,8 +50,9 @@ publish-files: have-version
 	$(MAKE) --no-print-directory -C "$$tree" tagged-files VERSION=$(VERSION) OUT='$(OUT)'
 	@[ "$$($(NEWEST))" = $(VERSION) ] || \
 		{ rm -r '$(OUT)/site' && echo "::notice::The site stays as it is, since it shows $$($(NEWEST))."; }
-	@[ '$(PYPI)' = true ] || echo '::notice::PyPI is skipped. To set it up, see docs/design/publishing.md.'
-	@[ '$(HEX)' = true ] || echo '::notice::Hex is skipped. To set it up, see docs/design/publishing.md.'
+	@[ "$$($(NEWEST))" != $(VERSION) ] || [ -n '$(PRERELEASE)' ] || touch '$(OUT)/latest'
+	@[ '$(PYPI)' = true ] || echo '::notice::PyPI is skipped. To set it up, see CONTRIBUTING.md.'
+	@[ '$(HEX)' = true ] || echo '::notice::Hex is skipped. To set it up, see CONTRIBUTING.md.'
 
 # publish-files runs this target in the tagged tree. The image has no step that runs a program, so it needs no emulator.
 tagged-files: dist site
@@ -65,38 +69,41 @@ tagged-files: dist site
 	done; \
 	$$buildah manifest push --quiet --all veche 'oci:$(OUT)/image:$(VERSION)'
 
-# The tag is pushed only when a draft has all files that it names. A release that is no draft never changes.
-RELEASE_NOTES = [Installing]($(PROJECT)/blob/$(VERSION)/docs/start/install.md) needs no Go. \
-	Read [the changelog]($(PROJECT)/blob/$(VERSION)/CHANGELOG.md) before you replace an earlier release.
 # Without --repo, gh refuses a tag that is only in the checkout.
 GH_RELEASE = gh release --repo $(GITHUB_REPOSITORY)
+# GitHub shows a new draft late (cli/cli#6599), so each command that looks the draft up is repeated after these seconds.
+PAUSES = 2 5 15 40
+# The tag is pushed only when a draft has all files that it names. A release that is no draft never changes.
 ## push the tag, and publish its files as a release; needs gh
 publish-release: have-version
 	git fetch --quiet '$(OUT)/tag.bundle' $(TAG_REF):$(TAG_REF)
-	@set -e; \
+	@set -e; patiently() { for pause in $(PAUSES); do "$$@" && return; sleep $$pause; done; "$$@"; }; \
 	draft=$$(gh api --paginate "repos/$(GITHUB_REPOSITORY)/releases" --jq '.[] | select(.tag_name == "$(VERSION)") | .draft'); \
 	[ "$$draft" != false ] || { echo '::notice::The release $(VERSION) is published already.'; exit; }; \
-	[ -n "$$draft" ] || $(GH_RELEASE) create $(VERSION) --draft --title $(VERSION) --notes '$(RELEASE_NOTES)' \
-		$(if $(findstring -,$(VERSION)),--prerelease); \
-	echo 'Uploading the files.'; $(GH_RELEASE) upload $(VERSION) --clobber '$(OUT)'/release/*; \
+	[ -n "$$draft" ] || $(GH_RELEASE) create $(VERSION) --draft --title $(VERSION) --notes-file '$(OUT)/notes.md' \
+		$(if $(PRERELEASE),--prerelease); \
+	echo 'Uploading the files.'; patiently $(GH_RELEASE) upload $(VERSION) --clobber '$(OUT)'/release/*; \
 	git push origin $(TAG_REF); \
-	$(GH_RELEASE) edit $(VERSION) --draft=false
+	patiently $(GH_RELEASE) edit $(VERSION) --draft=false --latest=$(LATEST)
 
 ## push the image, with the token in REGISTRY_TOKEN; needs skopeo
 publish-image: have-version
 	@set -e; dir=$$(mktemp -d); trap 'rm -rf "$$dir"' EXIT; export REGISTRY_AUTH_FILE="$$dir/auth.json"; \
 	printf %s "$$REGISTRY_TOKEN" | skopeo login --username "$$GITHUB_ACTOR" --password-stdin '$(REGISTRY)'; \
-	skopeo copy --all --retry-times 3 'oci:$(OUT)/image:$(VERSION)' 'docker://$(IMAGE):$(VERSION)'
+	for tag in $(VERSION) $(if $(filter true,$(LATEST)),latest); do \
+		skopeo copy --all --retry-times 3 'oci:$(OUT)/image:$(VERSION)' "docker://$(IMAGE):$$tag"; \
+	done
 
 # The package is the same in every run, so its checksum tells whether Hex has this one.
 HEX_PACKAGE = $(OUT)/hex/veche-$(VERSION:v%=%).tar
 HEX_CURL = curl --silent --show-error --max-time 300 --header 'Accept: application/json'
 ## publish the package on Hex, with the key in HEX_API_KEY
 publish-hex: have-version
-	@[ -n "$$HEX_API_KEY" ] || { echo 'The secret HEX_API_KEY is missing; see docs/design/publishing.md.' >&2; exit 2; }
+	@[ -n "$$HEX_API_KEY" ] || { echo 'The secret HEX_API_KEY is missing; see CONTRIBUTING.md.' >&2; exit 2; }
 	@set -e; sum=$$(sha256sum <'$(HEX_PACKAGE)'); \
 	known=$$($(HEX_CURL) '$(HEX_API)/packages/veche/releases/$(VERSION:v%=%)'); \
 	case $$known in *"$${sum%% *}"*) echo '::notice::Hex has $(VERSION) already.'; exit ;; esac; \
 	printf 'Authorization: %s\n' "$$HEX_API_KEY" | $(HEX_CURL) --fail-with-body --header @- \
 		--header 'Content-Type: application/octet-stream' --data-binary '@$(HEX_PACKAGE)' \
-		'$(HEX_API)/packages/veche/releases?replace=false'
+		'$(HEX_API)/packages/veche/releases?replace=false' || \
+		{ echo 'If Hex has answered 401, the key may have expired; by default it lasts 30 days.' >&2; exit 1; }

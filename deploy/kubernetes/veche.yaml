@@ -91,7 +91,7 @@ spec:
             matchLabels: {app: veche}
       containers:
         - name: veche
-          image: veche # made by make image
+          image: REGISTRY/veche:latest
           args: [serve]
           envFrom:
             - configMapRef: {name: veche-founders}

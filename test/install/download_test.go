@@ -11,7 +11,6 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -22,10 +21,8 @@ import (
 // Goal: the package for Erlang keeps only the program that its tag names. Otherwise it fails, with advice.
 // Method: run its script in the tag and in the package from Hex, with faulty mirrors and through a proxy.
 func testDownload(t *testing.T, s *standIn, tagged place, out string) {
-	const (
-		name                       = "veche_0.1.0_linux_" + runtime.GOARCH + ".gz"
-		refused, unreached, advice = "is refused: ", "cannot be reached: ", "Compile again"
-	)
+	const refused, unreached, advice = "is refused: ", "cannot be reached: ", "Compile again"
+	name := "veche-Linux-" + tagged.run(t, "uname", "-m") + ".gz"
 	user := newBuilder(t, tagged)
 	user.place = user.with("SSL_CERT_FILE="+s.authority, "HEX_CACERTS_PATH=")
 	for _, kind := range []string{"no", "http", "https", "all"} {
@@ -89,7 +86,7 @@ func testDownload(t *testing.T, s *standIn, tagged place, out string) {
 func newMirror(t *testing.T, file []byte) string {
 	other := gzipped(t, "#!/bin/sh\n")
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		fault, _, _ := strings.Cut(r.URL.Path[1:], "/"+version+"/veche_")
+		fault, _, _ := strings.Cut(r.URL.Path[1:], "/"+version+"/veche-")
 		_, password, _ := r.BasicAuth()
 		body, found := map[string][]byte{"good": file, "guarded": file, "other": other, "page": []byte("<html>"),
 			"short": file[:len(file)/2], "cut": file[:len(file)/2], "stalled": file[:len(file)/2], "silent": nil}[fault]

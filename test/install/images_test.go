@@ -18,12 +18,13 @@ const manualURL = "https://HOST/veche.git"
 func testImages(t *testing.T, repo place) {
 	page := strings.ReplaceAll(read(t, repo.dir, "docs/elect/containers.md"), "COMMIT", repo.run(t, "git", "rev-parse", "HEAD"))
 	files, images := containerfiles(page), newImageBuilder(t, repo)
-	first := images.build(t, files["Images"])
+	const source = "Building the program from source"
+	first := images.build(t, files[source])
 
 	const peer, master, advice = "127.0.0.1:7000", "a is the master", "nor on the path"
-	install := read(t, repo.dir, "docs/start/install.md")
+	_, install, _ := strings.Cut(read(t, repo.dir, "docs/start/install.md"), "\n## From source\n")
 	mix := builder{}.project(t, "mix", quoted(t, install, "{:veche, git:")).dir
-	rebar := builder{}.project(t, "rebar3", "{deps, ["+quoted(t, install, "{veche, {git_subdir")+"]}.").dir
+	rebar := builder{}.project(t, "rebar3", quoted(t, install, "{deps, ")).dir
 	pip := builder{}.project(t, "pip", "").dir
 	must(t, os.WriteFile(filepath.Join(pip, "requirements.txt"), []byte(quoted(t, page, "veche @")), 0o600))
 	module := newProgram(t, repo, "elect.go.txt", "veche", "require veche v0.0.0\n"+quoted(t, page, "replace veche")+"\n").dir
@@ -36,11 +37,10 @@ func testImages(t *testing.T, repo place) {
 		"rebar3": {context: rebar, want: master, without: advice},
 		"pip":    {context: pip, want: master, without: advice},
 		"Go":     {context: module, want: "a has written 42", without: "VECHE_PROGRAM", args: []string{peer}},
-		"The command": {context: "testdata/command", want: master, without: "veche: No such file",
-			args: []string{"--name=a", "--peers=a=" + peer, "--data-dir=a.veche", "--", "/app/demo"}},
 	}
-	if n := strings.Count(page, "```dockerfile"); n != len(cases)+1 {
-		t.Fatalf("the page has %d Containerfiles, and the test knows %d", n, len(cases)+1)
+	// testPublishedImage runs the file for the command.
+	if n := strings.Count(page, "```dockerfile"); n != len(cases)+2 {
+		t.Fatalf("the page has %d Containerfiles, and the test knows %d", n, len(cases)+2)
 	}
 	for heading, c := range cases {
 		t.Run(heading, func(t *testing.T) {
@@ -69,7 +69,7 @@ func testImages(t *testing.T, repo place) {
 		if first.args == nil {
 			t.Fatal("the first stage does not ask for the architecture")
 		}
-		runs := strings.Split(files["Images"], "\nRUN ")
+		runs := strings.Split(files[source], "\nRUN ")
 		if out, err := s.try(t, []string{"TARGETARCH=other"}, "sh", "-c", runs[len(runs)-1]); err == nil || !strings.Contains(out, "linux/other") {
 			t.Errorf("%v\n%s", err, out)
 		}

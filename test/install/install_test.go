@@ -54,7 +54,8 @@ func TestInstall(t *testing.T) {
 	})
 	t.Run("make install", func(t *testing.T) {
 		prefix := filepath.Join(t.TempDir(), "my programs")
-		repo.run(t, "make", "install", "PREFIX="+prefix)
+		line := strings.Replace(quoted(t, read(t, repo.dir, "README.md"), "git clone "), manualURL, repo.dir+" veche", 1)
+		place{t.TempDir(), repo.env}.with("PREFIX="+prefix).run(t, "sh", "-ec", line)
 		data.serve(t, filepath.Join(prefix, "bin", "veche"), "v0.0.0-dev+"+head[:7])
 	})
 	t.Run("make dist", func(t *testing.T) {

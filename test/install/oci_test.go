@@ -43,7 +43,9 @@ func testPublishedImage(t *testing.T, s *standIn, tagged place, out string) {
 		return d
 	}
 	index := blob(parse("index.json").Manifests[0].Digest)
-	s.locked(func() { equal(t, "the registry's "+version, string(s.blobs[version]), read(t, dir, index)) })
+	for _, tag := range []string{version, "latest"} {
+		s.locked(func() { equal(t, "the registry's "+tag, string(s.blobs[tag]), read(t, dir, index)) })
+	}
 	images := map[string]*stage{}
 	for _, m := range parse(index).Manifests {
 		manifest := parse(blob(m.Digest))
@@ -75,12 +77,16 @@ func testPublishedImage(t *testing.T, s *standIn, tagged place, out string) {
 
 	files, b := containerfiles(read(t, tagged.dir, "docs/elect/containers.md")), newImageBuilder(t, tagged)
 	b.stages = map[string]*stage{s.host() + "/" + strings.ToLower(repository) + ":" + version: image}
-	b.build(t, files["Images"])
 	b.context = "testdata/command"
 	last := b.build(t, files["The command"])
 	said, err = last.try(t, nil, slices.Concat(last.command, flags, []string{"/app/demo"})...)
 	if err != nil || !strings.Contains(said, "a is the master") {
 		t.Fatalf("no master: %v\n%s", err, said)
 	}
-	application{place: place{dir: last.root}}.hasLicences(t, "usr/local/share/doc/veche")
+	app := application{place: place{dir: last.root}}
+	app.hasLicences(t, "usr/local/share/doc/veche")
+	must(t, os.Remove(app.hasOneProgram(t, version)))
+	if said, err := last.try(t, nil, last.command...); err == nil || !strings.Contains(said, "veche: No such file") {
+		t.Errorf("without the program: %v\n%s", err, said)
+	}
 }

@@ -26,8 +26,8 @@ const (
 func testBuiltPackages(t *testing.T, user builder, dist string) {
 	t.Run("rebar3", func(t *testing.T) {
 		t.Parallel()
-		dependency, repository := user.serveHex(t, filepath.Join(dist, "hex"))
-		p := user.project(t, "rebar3", dependency)
+		index, repository := user.serveHex(t, filepath.Join(dist, "hex"))
+		p := user.project(t, "rebar3", `{deps, [{veche, "0.1.0"}]}.`+index)
 		app := p.rebarRelease(t).without(t, p.dir, repository)
 		app.elects(t)
 		app.hasOneProgram(t, version)
@@ -145,8 +145,7 @@ func (b builder) hexRepository(t *testing.T, tarballs string) string {
 	return dir
 }
 
-// serveHex serves packages as a Hex repository. It returns the lines of rebar.config that take veche from it,
-// and its directory.
+// serveHex serves packages as a Hex repository. It returns the line of rebar.config that names it, and its directory.
 func (b builder) serveHex(t *testing.T, tarballs string) (config, dir string) {
 	dir = b.hexRepository(t, tarballs)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -154,7 +153,7 @@ func (b builder) serveHex(t *testing.T, tarballs string) (config, dir string) {
 		http.FileServer(http.Dir(dir)).ServeHTTP(w, r)
 	}))
 	t.Cleanup(server.Close)
-	return fmt.Sprintf(`{deps, [{veche, "0.1.0"}]}.
+	return fmt.Sprintf(`
 		{hex, [{repos, replace, [#{name => <<"local">>, repo_url => <<%q>>, repo_public_key => <<%q>>}]}]}.`,
 		server.URL, read(t, dir, "public_key")), dir
 }

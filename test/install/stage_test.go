@@ -32,7 +32,7 @@ type imageBuilder struct {
 
 var (
 	fromLine = regexp.MustCompile(`^(?:--platform=\$BUILDPLATFORM )?(?:docker\.io/library/(\w+):\S+|(\S+))(?: AS (\w+))?$`)
-	copyLine = regexp.MustCompile(`^(?:--from=(\w+) )?(\S+) (\S+)$`)
+	copyLine = regexp.MustCompile(`^(?:--from=(\S+) )?(\S+) (\S+)$`)
 	// downloads are the instructions that need a network. The test's applications can do without them.
 	downloads = []string{"RUN apk add --no-cache git", "RUN mix local.hex --force && mix local.rebar --force"}
 )

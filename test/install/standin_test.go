@@ -40,6 +40,9 @@ type standIn struct {
 	failing   string // the method and the beginning of the path of requests that fail
 	releases  int    // how many were created
 	published bool
+	latest    bool // whether the release was published as the latest
+	notes     string
+	lookups   int // of the draft
 	assets    map[string][]byte
 	blobs     map[string][]byte // of the registry, by digest; manifests also by tag
 	hex       [][]byte
@@ -103,6 +106,7 @@ func (s *standIn) handle(pattern string, guarded bool, f func(http.ResponseWrite
 }
 
 // serveReleases serves one release as GitHub does. A draft has no downloads, and is not found by its tag.
+// Every other lookup misses the draft, as if it had reached a replica that lags.
 func (s *standIn) serveReleases() {
 	const api = "/api/v3/repos/" + repository + "/releases"
 	release := func() map[string]any {
@@ -123,6 +127,9 @@ func (s *standIn) serveReleases() {
 	s.handle("POST "+api, true, func(w http.ResponseWriter, _ *http.Request, body []byte) {
 		s.releases++
 		s.published = !strings.Contains(string(body), `"draft":true`)
+		var created struct{ Body string }
+		_ = json.Unmarshal(body, &created)
+		s.notes = created.Body
 		answer(w, release())
 	})
 	s.handle("GET "+api+"/tags/"+version, true, func(w http.ResponseWriter, _ *http.Request, _ []byte) {
@@ -132,10 +139,15 @@ func (s *standIn) serveReleases() {
 		answer(w, release())
 	})
 	s.handle("POST /api/graphql", true, func(w http.ResponseWriter, _ *http.Request, _ []byte) {
+		if s.lookups++; s.lookups%2 == 1 {
+			_, _ = io.WriteString(w, `{"data":{"repository":{"release":null}}}`)
+			return
+		}
 		_, _ = fmt.Fprintf(w, `{"data":{"repository":{"release":{"databaseId":1,"isDraft":%t}}}}`, !s.published)
 	})
 	s.handle(api+"/1", true, func(w http.ResponseWriter, _ *http.Request, body []byte) {
 		s.published = s.published || strings.Contains(string(body), `"draft":false`)
+		s.latest = s.latest || strings.Contains(string(body), `"make_latest":"true"`)
 		answer(w, release())
 	})
 	s.handle("DELETE "+api+"/assets/{name}", true, func(w http.ResponseWriter, r *http.Request, _ []byte) {
@@ -151,6 +163,14 @@ func (s *standIn) serveReleases() {
 		answer(w, map[string]any{})
 	})
 	const downloads = "/" + repository + "/releases/download/" + version
+	const latest = "GET /" + repository + "/releases/latest/download/{name}"
+	s.handle(latest, false, func(w http.ResponseWriter, r *http.Request, _ []byte) {
+		if !s.latest {
+			http.NotFound(w, r)
+			return
+		}
+		http.Redirect(w, r, downloads+"/"+r.PathValue("name"), http.StatusFound)
+	})
 	s.mux.HandleFunc("GET "+downloads+"/{name}", func(w http.ResponseWriter, r *http.Request) {
 		http.Redirect(w, r, s.URL+"/objects/"+r.PathValue("name")+"?signed=a%2Fb", http.StatusFound)
 	})

@@ -20,13 +20,19 @@ type stranger struct {
 	as []string // the command prefix that drops root and resets the environment
 }
 
+// sudo stands in for the real one in "sudo install FILE /usr/local/bin". It installs into the project's directory bin.
+const sudo = `#!/bin/sh
+[ "$1 $3" = "install /usr/local/bin" ] && mkdir bin && install "$2" bin && rm "$2"
+`
+
 // newStranger returns such a user in a project from testdata, with a dependency filled in.
 func newStranger(t *testing.T, s *standIn, tool, dependency string) stranger {
 	home := openDir(t)
 	u := stranger{place: place{dir: filepath.Join(home, "demo")}}
 	must(t, os.CopyFS(u.dir, os.DirFS(builder{}.project(t, tool, dependency).dir)))
 	path := filepath.Join(home, "bin")
-	u.run(t, "sh", "-ec", `mkdir "$0"; ln -s /usr/bin/* "$0"; rm -f "$0/go" "$0/veche"`, path)
+	u.run(t, "sh", "-ec", `mkdir "$0"; ln -s /usr/bin/* "$0"; rm -f "$0/go" "$0/veche" "$0/sudo"`, path)
+	must(t, os.WriteFile(filepath.Join(path, "sudo"), []byte(sudo), 0o755))
 	if os.Geteuid() == 0 {
 		u.run(t, "chown", "-hR", "65534:65534", home)
 		u.as = []string{"setpriv", "--reuid=65534", "--regid=65534", "--clear-groups"}
@@ -71,20 +77,28 @@ func (u stranger) elects(t *testing.T, dir, command string) {
 }
 
 // Goal: an ordinary user without Go installs a published release, and elects a master. Method: the lines of the
-// tag's page on installing, and the two indexes. The installations take turns, so that their times mean something.
-func testWithoutGo(t *testing.T, s *standIn, tagged place, out string) {
-	page := read(t, tagged.dir, "docs/start/install.md")
+// pages on installing. Those of the main branch use the latest release and the indexes, and those of the tag do not.
+// The installations take turns, so that their times mean something.
+func testWithoutGo(t *testing.T, s *standIn, source, tagged place, out string) {
+	latest, page := read(t, source.dir, "docs/start/install.md"), read(t, tagged.dir, "docs/start/install.md")
 	const (
 		rebarDir, rebarStart = "_build/default/rel/demo", "_build/default/rel/demo/bin/demo foreground"
 		venv, pip            = "python3 -m venv --without-pip venv", "python3 -m pip --python venv/bin/python"
 	)
-	t.Run("the program", func(t *testing.T) {
-		u := newStranger(t, s, "command", "")
-		u.installs(t, testenv.CodeBlocks(t, tagged.dir+"/docs/start/install.md", "sh", strings.Count(page, "```sh\n"))[0])
-		u.elects(t, ".", `./veche elect job --name=a --peers="$PEERS" --data-dir=a.veche -- sh demo`)
-	})
+	readme := firstScript(read(t, source.dir, "README.md"))
+	equal(t, "the first command of the page on installing", firstScript(latest), readme)
+	for name, script := range map[string]string{
+		"the latest program": strings.ReplaceAll(readme, strings.TrimSuffix(manualURL, ".git"), s.URL+"/"+repository),
+		"the tag's program":  firstScript(page),
+	} {
+		t.Run(name, func(t *testing.T) {
+			u := newStranger(t, s, "command", "")
+			u.installs(t, script)
+			u.elects(t, ".", `bin/veche elect job --name=a --peers="$PEERS" --data-dir=a.veche -- sh demo`)
+		})
+	}
 	for name, line := range map[string]string{
-		"pip from the index":         "pip install --index-url " + s.URL + "/simple veche==0.1.0",
+		"pip from the index":         quoted(t, latest, "pip install ") + " --index-url " + s.URL + "/simple",
 		"pip from the release's URL": quoted(t, page, "pip install https://") + " --no-index",
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -96,7 +110,7 @@ func testWithoutGo(t *testing.T, s *standIn, tagged place, out string) {
 	}
 	t.Run("pip from the tag", func(t *testing.T) {
 		u := newStranger(t, s, "pip", "")
-		requirement := quoted(t, read(t, tagged.dir, "docs/elect/containers.md"), "veche @")
+		requirement := "git+" + s.URL + "/" + repository + ".git@" + version + "#subdirectory=clients/python"
 		install := fmt.Sprintf("%s install --no-index '%s'", pip, requirement)
 		if out, err := u.attempt(t, venv+"; "+install); err == nil || !strings.Contains(out, "pip install "+s.URL) {
 			t.Errorf("without Go, pip must fail and name the wheel: %v\n%s", err, out)
@@ -122,7 +136,7 @@ func testWithoutGo(t *testing.T, s *standIn, tagged place, out string) {
 		contains(t, u.sh(t, "echo 'h :veche.call' | iex -S mix run --no-start"), "The request is never delivered twice.")
 	})
 	t.Run("rebar3 from the tag", func(t *testing.T) {
-		u := newStranger(t, s, "rebar3", "{deps, ["+quoted(t, page, "{veche, {git_subdir")+"]}.")
+		u := newStranger(t, s, "rebar3", quoted(t, page, "{deps, "))
 		u.sh(t, "rebar3 get-deps")
 		u.installs(t, "rebar3 compile")
 		u.elects(t, rebarDir, "rebar3 release; "+rebarStart)
@@ -130,9 +144,16 @@ func testWithoutGo(t *testing.T, s *standIn, tagged place, out string) {
 		contains(t, u.sh(t, "grep ref, rebar.lock; rm -rf _build; rebar3 compile"), "Downloading the program")
 	})
 	t.Run("rebar3 from Hex", func(t *testing.T) {
-		dependency, _ := builder{}.serveHex(t, filepath.Join(out, "hex"))
-		u := newStranger(t, s, "rebar3", dependency)
+		index, _ := builder{}.serveHex(t, filepath.Join(out, "hex"))
+		u := newStranger(t, s, "rebar3", quoted(t, latest, "{deps, ")+index)
 		u.installs(t, "rebar3 compile")
 		u.elects(t, rebarDir, "rebar3 release; "+rebarStart)
 	})
+}
+
+// firstScript returns the first block of commands on a page.
+func firstScript(page string) string {
+	_, rest, _ := strings.Cut(page, "```sh\n")
+	script, _, _ := strings.Cut(rest, "```")
+	return script
 }

@@ -57,7 +57,8 @@ def metadata(version: str) -> bytes:
     if found := re.match(r"(.*)/releases/download/([^/]*)/", min(published().values(), default="")):
         base = f"{found[1]}/blob/{found[2]}/clients/python/"  # an index shows the page alone
         readme = re.sub(r"(?<=\]\()[^):#\s]+(?=[)#])", lambda link: urljoin(base, link[0]), readme)
-        links = [f"Project-URL: Source, {found[1]}"]
+        manual = urljoin(base, "../../docs/README.md")
+        links = [f"Project-URL: Documentation, {manual}", f"Project-URL: Source, {found[1]}"]
     lines = [
         "Metadata-Version: 2.1",
         f"Name: {fields['name']}",

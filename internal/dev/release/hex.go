@@ -28,7 +28,7 @@ const (
 // hexPackage is a package in the format of https://github.com/hexpm/specifications.
 type hexPackage struct {
 	name, version, description string
-	source                     string   // the repository's page, if it has one
+	links                      []string // as Erlang's pairs of a title and a URL
 	needs                      []string // packages of the same version
 	files                      files
 }
@@ -70,7 +70,7 @@ func writeHex(dir, version, programs string) error {
 // name of the pre-release.
 func hexVersion(version string) (string, error) {
 	v := strings.ReplaceAll(strings.TrimPrefix(version, "v"), "+", "-")
-	if !semver.MatchString("v" + v) {
+	if !isVersion("v" + v) {
 		return "", fmt.Errorf("VERSION is %q, which Hex would refuse; give one like VERSION=v0.1.0 or VERSION=v0.1.0-rc.1", version)
 	}
 	return v, nil
@@ -120,6 +120,11 @@ func hexPart(platform, version string, n int, data []byte) hexPackage {
 	}}
 }
 
+// link adds a link to the package's page.
+func (p *hexPackage) link(title, url string) {
+	p.links = append(p.links, fmt.Sprintf("{<<%q>>, <<%q>>}", title, url))
+}
+
 func (p hexPackage) write(dir string) error {
 	const format = "3"
 	need := `{<<%[1]q>>, [{<<"app">>, <<%[1]q>>}, {<<"optional">>, false}, {<<"requirement">>, <<"` + p.version + `">>}]}`
@@ -132,8 +137,8 @@ func (p hexPackage) write(dir string) error {
 {<<"files">>, [%s]}.
 {<<"requirements">>, [%s]}.
 `, p.name, p.version, p.description, list("<<%q>>", slices.Sorted(maps.Keys(p.files))), list(need, p.needs))
-	if p.source != "" {
-		metadata = fmt.Appendf(metadata, `{<<"links">>, [{<<"Source">>, <<%q>>}]}.`+"\n", p.source)
+	if p.links != nil {
+		metadata = fmt.Appendf(metadata, `{<<"links">>, [%s]}.`+"\n", list("%s", p.links))
 	}
 	contents, err := p.files.archive()
 	if err != nil {

@@ -2,65 +2,79 @@ package main
 
 import (
 	"bytes"
-	_ "embed"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path"
 	"regexp"
 	"strings"
-	"text/template"
 )
 
-// pageEdits lists how the pages of a published release differ from those of the main branch.
-//
-//go:embed pages.txt
-var pageEdits string
+// The pages of the main branch have these addresses. The repository's owner replaces them in all files, also here.
+const (
+	mainAddress = "HOST/veche"
+	mainImage   = "REGISTRY/veche:latest"
+)
 
-// Repository returns the URL from which git clones the repository.
-func (r release) Repository() string {
+// home returns the URL of the repository's page.
+func (r release) home() string {
 	if r.project != "" {
-		return r.project + ".git"
+		return r.project
 	}
-	return "https://" + strings.TrimSuffix(majorSuffix.ReplaceAllString(r.Module, ""), ".git") + ".git"
+	return "https://" + strings.TrimSuffix(withoutMajor(r.module), ".git")
 }
 
-// editPages rewrites the pages in a checkout for the tag.
+// addresses returns pairs of texts. The first means the latest release, and the second this one. A package that no
+// index has comes from the release's files, or else from the tag.
+func (r release) addresses() []string {
+	git, image := r.home()+".git", "veche" // which make image builds
+	mix := fmt.Sprintf(`{:veche, git: %q, tag: %q, sparse: %q}`, git, r.version, erlangPackage)
+	rebar := fmt.Sprintf(`{veche, {git_subdir, %q, {tag, %q}, %q}}`, git, r.version, erlangPackage)
+	pip := "'git+" + git + "@" + r.version + "#subdirectory=clients/python'"
+	if r.project != "" {
+		pip, image = r.wheel, r.image+":"+r.version
+	}
+	if r.onHex {
+		mix, rebar = `{:veche, "~> `+r.number()+`"}`, `{veche, "`+r.number()+`"}`
+	}
+	if r.onPyPI {
+		pip = "veche==" + r.pythonVersion
+	}
+	return []string{
+		`{:veche, "~> 0.1"}`, mix,
+		`{deps, [veche]}`, `{deps, [` + rebar + `]}`,
+		"pip install veche", "pip install " + pip,
+		mainImage, image,
+		"https://" + mainAddress + "/releases/latest/download", r.downloads(),
+		"https://" + mainAddress + "/releases/latest", r.home() + "/releases/tag/" + r.version,
+		"https://" + mainAddress, r.home(),
+		mainAddress + "@latest", r.module + "@" + r.version,
+		mainAddress + "/elect@latest", r.module + "/elect@" + r.version,
+		mainAddress + "/cmd/veche@latest", r.module + "/cmd/veche@" + r.version,
+		mainAddress + ".git", withoutMajor(r.module), // for Go, which refuses .git on GitHub
+		mainAddress, r.module,
+	}
+}
+
+// editPages puts the addresses of the release into the files of a checkout.
 func (r release) editPages(root string) error {
-	pages, err := r.pages(os.DirFS(root))
+	tree, pages, addresses := os.DirFS(root), files{}, strings.NewReplacer(r.addresses()...)
+	err := fs.WalkDir(tree, ".", func(name string, _ fs.DirEntry, err error) error {
+		if name == "bin" {
+			return fs.SkipDir
+		}
+		if err != nil || !hasAddresses(name) {
+			return err
+		}
+		text, err := fs.ReadFile(tree, name)
+		pages[name] = []byte(addresses.Replace(string(text)))
+		return err
+	})
 	if err != nil {
 		return err
 	}
 	return pages.writeInto(root)
-}
-
-// pages returns the tag's text of each file in a tree that can have addresses.
-func (r release) pages(tree fs.FS) (files, error) {
-	pages := files{}
-	err := fs.WalkDir(tree, ".", func(name string, d fs.DirEntry, err error) error {
-		switch {
-		case err == nil && d.IsDir() && (name == "bin" || name == "dist" || name == ".git" || name == ".cache"):
-			return fs.SkipDir
-		case err == nil && hasAddresses(name):
-			pages[name], err = fs.ReadFile(tree, name)
-		}
-		return err
-	})
-	if err == nil && r.project != "" {
-		err = r.applyEdits(pages, pageEdits)
-	}
-	addresses := strings.NewReplacer(
-		`"https://HOST/veche.git", {branch, "main"}`, fmt.Sprintf("%q, {tag, %q}", r.Repository(), r.Version),
-		`"https://HOST/veche.git", sparse:`, fmt.Sprintf("%q, tag: %q, sparse:", r.Repository(), r.Version),
-		"https://HOST/veche.git#", r.Repository()+"@"+r.Version+"#",
-		"https://HOST/veche.git@COMMIT", r.Repository()+"@"+r.Version,
-		"https://HOST/veche.git", r.Repository(),
-		"HOST/veche.git", majorSuffix.ReplaceAllString(r.Module, ""), // for Go, which refuses .git on GitHub
-	)
-	for name, text := range pages {
-		pages[name] = []byte(addresses.Replace(string(text)))
-	}
-	return pages, err
 }
 
 // hasAddresses reports whether a file is a page, a manifest, or a test that reads them.
@@ -69,39 +83,30 @@ func hasAddresses(name string) bool {
 	return kind == ".md" || kind == ".yaml" || kind == ".go" && strings.HasPrefix(name, "test/")
 }
 
-// relativeLink matches a link up to the end of its path.
-var relativeLink = regexp.MustCompile(`\]\([^):#\s]+[)#]`)
+// inTag returns the URL of a file of the tag.
+func (r release) inTag(name string) string { return r.project + "/blob/" + r.version + "/" + name }
 
-// withFullLinks returns a page of a directory with links into the tag, for an index that shows the page alone.
-func (r release) withFullLinks(page []byte, dir string) []byte {
-	return relativeLink.ReplaceAllFunc(page, func(link []byte) []byte {
-		target, end := string(link[2:len(link)-1]), link[len(link)-1]
-		return fmt.Appendf(nil, "](%s/blob/%s/%s%c", r.project, r.Version, path.Join(dir, target), end)
+// relativeLink matches a link up to the end of its path, which is empty for a link within the page.
+var relativeLink = regexp.MustCompile(`\]\(([^):#\s]+[)#]|#)`)
+
+// withFullLinks returns text of the page name with links into the tag, for a site that shows the text alone.
+func (r release) withFullLinks(text []byte, name string) []byte {
+	return relativeLink.ReplaceAllFunc(text, func(link []byte) []byte {
+		target := name
+		if relative := string(link[2 : len(link)-1]); relative != "" {
+			target = path.Join(path.Dir(name), relative)
+		}
+		return fmt.Appendf(nil, "](%s%c", r.inTag(target), link[len(link)-1])
 	})
 }
 
-// applyEdits applies a text in the form of pages.txt, whose beginning describes that form.
-func (r release) applyEdits(pages files, edits string) error {
-	for edit := range strings.SplitSeq(edits, "\n\n") {
-		lines := map[byte][]string{}
-		for line := range strings.Lines(edit) {
-			lines[line[0]] = append(lines[line[0]], strings.TrimSuffix(line[1:], "\n"))
-		}
-		var after bytes.Buffer
-		text, err := template.New("pages.txt").Parse(strings.Join(lines['+'], "\n"))
-		if err != nil {
-			return err
-		}
-		if err := text.Execute(&after, r); err != nil {
-			return err
-		}
-		before := []byte(strings.Join(lines['-'], "\n"))
-		for name := range strings.FieldsSeq(strings.Join(lines['='], " ")) {
-			if len(before) == 0 || !bytes.Contains(pages[name], before) {
-				return fmt.Errorf("%s lacks %q; change internal/dev/release/pages.txt with the page", name, before)
-			}
-			pages[name] = bytes.ReplaceAll(pages[name], before, after.Bytes())
+// notes returns the notes of the release, which are the first section of the changelog that has any text.
+func (r release) notes(changelog []byte) ([]byte, error) {
+	for _, section := range bytes.Split(changelog, []byte("\n## "))[1:] {
+		if _, text, _ := bytes.Cut(section, []byte("\n")); len(bytes.TrimSpace(text)) > 0 {
+			text = fmt.Appendf(nil, "[Install this release](docs/start/install.md).\n\n%s\n", bytes.TrimSpace(text))
+			return r.withFullLinks(text, "CHANGELOG.md"), nil
 		}
 	}
-	return nil
+	return nil, errors.New("CHANGELOG.md has no section for the notes of the release")
 }

@@ -3,8 +3,8 @@ package main
 import (
 	"crypto/sha256"
 	"fmt"
-	"io/fs"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -50,6 +50,9 @@ func TestCheckNames(t *testing.T) {
 		{"host/veche", "v0.1.0", false},
 		{"https://example.com/veche", "v0.1.0", false},
 		{"example.com/veche/", "v0.1.0", false},
+		{"example.com/veche/v1", "v1.0.0", false},
+		{"example.com/aux/veche", "v0.1.0", false}, // Windows reserves the name
+		{"example.com/veche", "", false},
 		{"example.com/veche", "0.1.0", false},
 		{"example.com/veche", "v0.1", false},
 		{"example.com/veche", "v0.0.0-dev+abc", false},
@@ -60,65 +63,90 @@ func TestCheckNames(t *testing.T) {
 	}
 }
 
-// Each edit still fits today's pages, and a tag's pages name no placeholder and no index that lacks the release.
-func TestPages_HaveRealAddresses(t *testing.T) {
-	tree := os.DirFS("../../..")
-	if mod, _ := fs.ReadFile(tree, "go.mod"); !strings.HasPrefix(string(mod), "module "+mainModule+"\n") {
-		// This tree is a tag, whose pages are edited already.
-		if page, err := fs.ReadFile(tree, "README.md"); err != nil || strings.Contains(string(page), "HOST/veche") {
-			t.Errorf("README.md has a placeholder: %v", err)
-		}
-		return
-	}
-	plain := release{Module: "git.test/team/veche/v2", Version: "v2.1.0"}
+// A tag's pages name its own version, and no index that lacks it.
+func TestAddresses(t *testing.T) {
+	const git = "https://git.test/team/veche.git"
+	plain := release{module: "git.test/team/veche/v2", version: "v2.1.0"}
 	published := plain
-	published.project, published.Image, published.Wheel = "https://git.test/team/veche", "images.test/veche", "WHEEL"
+	published.project, published.image, published.wheel = "https://git.test/team/veche", "images.test/veche", "WHEEL"
 	listed := published
-	listed.PyPI, listed.Hex, listed.PythonVersion = true, true, "2.1.0"
+	listed.onPyPI, listed.onHex, listed.pythonVersion = true, true, "2.1.0"
 	for _, c := range []struct {
 		release
-		has, lacks string // in the page on installing
+		main, tag string
 	}{
-		{plain, `"git+https://git.test/team/veche.git@v2.1.0#subdirectory=`, "releases/download"},
-		{published, "pip install WHEEL", "From hex.pm"},
-		{listed, "pip install veche==2.1.0", "WHEEL"},
+		{plain, "pip install veche", "pip install 'git+" + git + "@v2.1.0#subdirectory=clients/python'"},
+		{published, "pip install veche", "pip install WHEEL"},
+		{listed, "pip install veche", "pip install veche==2.1.0"},
+		{published, `{:veche, "~> 0.1"}`, `{:veche, git: "` + git + `", tag: "v2.1.0", sparse: "clients/erlang/veche"}`},
+		{listed, `{:veche, "~> 0.1"}`, `{:veche, "~> 2.1.0"}`},
+		{listed, `{deps, [veche]}.`, `{deps, [{veche, "2.1.0"}]}.`},
+		{plain, mainImage, "veche"},
+		{listed, mainImage, "images.test/veche:v2.1.0"},
+		{plain, "https://" + mainAddress + ".git", git},
+		{listed, "https://" + mainAddress + "/releases/latest", published.project + "/releases/tag/v2.1.0"},
+		{plain, "go get " + mainAddress + "@latest", "go get git.test/team/veche/v2@v2.1.0"},
+		{plain, "=> " + mainAddress + ".git COMMIT", "=> git.test/team/veche COMMIT"},
 	} {
-		pages, err := c.pages(tree)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for name, text := range pages {
-			if strings.Contains(string(text), "HOST/veche") ||
-				c.project != "" && strings.HasSuffix(name, ".md") && strings.Contains(string(text), "Replace the URL") {
-				t.Errorf("%s of %+v has a placeholder", name, c.release)
-			}
-		}
-		page := string(pages["docs/start/install.md"])
-		for _, want := range []string{
-			c.has, `"https://git.test/team/veche.git", {tag, "v2.1.0"}`, `tag: "v2.1.0", sparse:`, "=> git.test/team/veche COMMIT",
-		} {
-			if !strings.Contains(page, want) || strings.Contains(page, c.lacks) {
-				t.Errorf("the page must have %s, and lack %s:\n%s", want, c.lacks, page)
-			}
+		if got := strings.NewReplacer(c.addresses()...).Replace(c.main); got != c.tag {
+			t.Errorf("%s becomes %s, want %s", c.main, got, c.tag)
 		}
 	}
-	if err := published.applyEdits(files{"a.md": []byte("text")}, "=a.md\n-other\n+new\n"); err == nil {
-		t.Error("an edit that does not fit is passed over")
+}
+
+// The page on installing has each text that a release replaces, so a line that changes there is noticed here.
+func TestAddresses_AreOnThePage(t *testing.T) {
+	if mod, _ := os.ReadFile("../../../go.mod"); !strings.HasPrefix(string(mod), "module "+mainModule+"\n") {
+		return // this tree is a tag, whose pages are edited already
+	}
+	page, err := os.ReadFile("../../../docs/start/install.md")
+	for pair := range slices.Chunk(release{}.addresses(), 2) {
+		if !strings.Contains(string(page), pair[0]) {
+			t.Errorf("the page lacks %s: %v", pair[0], err)
+		}
+	}
+}
+
+// The notes are the newest section of the changelog, with links that work on the release's page.
+func TestNotes(t *testing.T) {
+	r := release{project: "https://git.test/veche", version: "v1.0.0"}
+	const blob = "https://git.test/veche/blob/v1.0.0/"
+	got, err := r.notes([]byte("# Changelog\n\nText.\n\n## Unreleased\n\n## v1.0.0\n\n### Added\n\n" +
+		"[a](docs/a.md#b) [c](#c) [d](https://d.test)\n\n## v0.9.0\n\nOld.\n"))
+	want := "[Install this release](" + blob + "docs/start/install.md).\n\n### Added\n\n" +
+		"[a](" + blob + "docs/a.md#b) [c](" + blob + "CHANGELOG.md#c) [d](https://d.test)\n"
+	if err != nil || string(got) != want {
+		t.Errorf("%v\n%s\nwant:\n%s", err, got, want)
+	}
+	if _, err := r.notes([]byte("# Changelog\n")); err == nil {
+		t.Error("a changelog without a section gives notes")
+	}
+}
+
+// Each platform's download has the name that uname -s and uname -m give there.
+func TestDownloadName(t *testing.T) {
+	for platform, want := range map[string]string{
+		"linux/amd64": "Linux-x86_64", "linux/arm64": "Linux-aarch64",
+		"darwin/amd64": "Darwin-x86_64", "darwin/arm64": "Darwin-arm64",
+	} {
+		if got := downloadName(platform); got != "veche-"+want+".gz" {
+			t.Errorf("%s: %s", platform, got)
+		}
 	}
 }
 
 // A second run publishes no program but those that the tag names.
 func TestCheckPrograms(t *testing.T) {
 	line := func(name, program string) string {
-		return fmt.Sprintf(`{"", "https://git.test/veche_1.0.0_%s.gz", "%x"}`, name, sha256.Sum256([]byte(program)))
+		return fmt.Sprintf(`{"", "https://git.test/veche-%s.gz", "%x"}`, name, sha256.Sum256([]byte(program)))
 	}
-	tag := []byte(line("linux_amd64", "one") + line("linux_arm64", "two"))
+	tag := []byte(line("Linux-x86_64", "one") + line("Linux-aarch64", "two"))
 	for want, programs := range map[string]files{
 		"<nil>":               {"linux/amd64": []byte("one"), "linux/arm64": []byte("two")},
 		"which the tag lacks": {"linux/amd64": []byte("two"), "linux/arm64": []byte("one")},
 		"names 2 programs":    {"linux/amd64": []byte("one")},
 	} {
-		if err := checkPrograms(tag, "v1.0.0", programs); !strings.Contains(fmt.Sprint(err), want) {
+		if err := checkPrograms(tag, programs); !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%q: %v, want %s", programs, err, want)
 		}
 	}

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"golang.org/x/mod/module"
 )
 
 // mainModule is the module's path on the main branch.
@@ -77,7 +79,7 @@ func (r renamer) rename(name, text string) (string, error) {
 		return strings.ReplaceAll(text, "\t"+strconv.Quote(mainModule)+"\n", "\t"+strconv.Quote(r.module)+"\n"), nil
 	}
 	text = directive.ReplaceAllString(text, "${1}"+r.module+"${2}")
-	if major := majorSuffix.FindString(r.module); major != "" { // go.mod refuses another major version
+	if _, major, _ := module.SplitPathVersion(r.module); major != "" { // go.mod refuses another major version
 		text = strings.ReplaceAll(text, r.module+" v0.0.0", r.module+" "+major[1:]+".0.0")
 	}
 	if kind != ".go" {

@@ -6,56 +6,46 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
+
+	"golang.org/x/mod/module"
+	"golang.org/x/mod/semver"
 )
 
-var (
-	modulePath  = regexp.MustCompile(`^[a-z0-9][a-z0-9-]*(\.[a-z0-9-]+)+(/[\w~-]+(\.[\w~-]+)*)*$`)
-	majorSuffix = regexp.MustCompile(`/v\d+$`)
-	semver      = regexp.MustCompile(`^(v` + number + `)\.` + number + `\.` + number + preRelease + `$`)
-)
-
-const (
-	number     = `(0|[1-9]\d*)`
-	label      = `(` + number + `|\d*[A-Za-z-][0-9A-Za-z-]*)`
-	preRelease = `(-` + label + `(\.` + label + `)*)?`
-)
-
-// release describes a tag. The edits of the pages can use the exported fields and methods.
+// release describes a tag.
 type release struct {
-	Module, Version string
+	module, version string
 	// The rest is set only for a release whose programs are published.
-	project, toolchain string
-	Image              string
-	PyPI, Hex          bool
-	Wheel              string // the URL of the wheel for Linux on amd64, or else of another one
-	PythonVersion      string
+	project, toolchain, image string
+	onPyPI, onHex             bool
+	wheel                     string // the URL of the wheel for Linux on amd64, or else of another one
+	pythonVersion             string
 }
 
 // checkNames returns an error if the go command would refuse a module with that version.
-func checkNames(module, version string) error {
-	if !modulePath.MatchString(module) {
-		return fmt.Errorf("MODULE is %q; give a host with a dot and a path, without scheme or port: make release MODULE=example.com/team/veche VERSION=v0.1.0", module)
+func checkNames(path, version string) error {
+	if err := module.CheckPath(path); err != nil {
+		return fmt.Errorf("%w; give one like MODULE=example.com/team/veche, without scheme or port", err)
 	}
-	m := semver.FindStringSubmatch(version)
-	if m == nil {
+	if !isVersion(version) {
 		return fmt.Errorf("VERSION is %q; give one like VERSION=v0.1.0 or VERSION=v0.1.0-rc.1", version)
 	}
-	want := majorSuffix.ReplaceAllString(module, "")
-	if m[1] != "v0" && m[1] != "v1" {
-		want += "/" + m[1]
-	}
-	if module != want {
-		return fmt.Errorf("for %s the go command requires MODULE=%s", version, want)
-	}
-	return nil
+	return module.Check(path, version)
+}
+
+// isVersion reports whether v is a semantic version with a v, all three numbers, and no build metadata.
+func isVersion(v string) bool { return semver.IsValid(v) && semver.Canonical(v) == v }
+
+// withoutMajor returns the path of a module without a suffix such as /v2.
+func withoutMajor(path string) string {
+	prefix, _, _ := module.SplitPathVersion(path)
+	return prefix
 }
 
 // tag makes the tag, as a child of HEAD.
 func (r release) tag() error {
-	module, version := r.Module, r.Version
-	if err := checkNames(module, version); err != nil {
+	path, version := r.module, r.version
+	if err := checkNames(path, version); err != nil {
 		return err
 	}
 	var s shell
@@ -64,7 +54,7 @@ func (r release) tag() error {
 	case s.err != nil:
 		return fmt.Errorf("a release needs a git checkout: %w", s.err)
 	case s.run("git", "tag", "--list", version) != "":
-		return fmt.Errorf("the tag %s exists, and a published version must never change; choose another VERSION", version)
+		return fmt.Errorf("the tag %s exists, and a published version never changes; choose another VERSION", version)
 	case s.run("git", "status", "--porcelain", "--untracked-files=no") != "":
 		return errors.New("there are uncommitted changes, which the release would lack; commit them first")
 	case s.run("go", "list", "-m") != mainModule && s.err == nil:
@@ -98,8 +88,8 @@ func (r release) tag() error {
 	if s.err != nil {
 		return s.err
 	}
-	fmt.Println("Renaming the module to", module)
-	if err := renameTree(tmp, module); err != nil {
+	fmt.Println("Renaming the module to", path)
+	if err := renameTree(tmp, path); err != nil {
 		return err
 	}
 	s.run("go", "list", "-deps", "-test", "./...") // fails if an import does not resolve
@@ -114,11 +104,11 @@ func (r release) tag() error {
 	}
 	git("add", "--all")
 	git("add", "--force", "internal/service/page/built/*.gz", "internal/service/page/built/*.json")
-	message := "release: " + module + " " + version
+	message := "release: " + path + " " + version
 	git("tag", "--annotate", "-m", message, version, git("commit-tree", "-p", head, "-m", message, git("write-tree")))
 	if s.err == nil && r.project == "" {
 		fmt.Printf("Tagged %[2]s. After git push origin %[2]s, these work:\n"+
-			"  go install %[1]s/cmd/veche@%[2]s\n  go get %[1]s@%[2]s\n", module, version)
+			"  go install %[1]s/cmd/veche@%[2]s\n  go get %[1]s@%[2]s\n", path, version)
 	}
 	return s.err
 }
