@@ -40,9 +40,9 @@ func newHandler(files fs.FS) http.Handler {
 		case name == "web/live.html":
 			mux.Handle("GET /{$}", a)
 			mux.Handle("GET /replay.html", a)
-		case name == "internal/sim/model.html" && built(files):
+		case name == "web/model.html" && built(files):
 			mux.Handle("GET /model", widened(a))
-		case name == "internal/sim/model.html":
+		case name == "web/model.html":
 			mux.HandleFunc("GET /model", notBuilt)
 		default:
 			mux.Handle("GET /"+name, a)

@@ -25,18 +25,18 @@ import (
 func small() fstest.MapFS {
 	files := fstest.MapFS{}
 	for name, text := range map[string]string{
-		"web/live.html":           "<!doctype html><p>live",
-		"internal/sim/model.html": "<!doctype html><head><link rel=\"stylesheet\" href=\"web/m.css\"><link rel=\"icon\" href=\"web/icon.svg\"><script type=\"module\" src=\"web/model.js\"></script></head><body></body>",
-		"web/model.js":            "import {b} from \"./b.js\";\nimport \"./a.js\";\nb();\n",
-		"web/b.js":                "import {a} from \"./a.js\";\nexport const b = a;\n",
-		"web/a.js":                "export const a = () => 1; // </script>\n",
-		"web/m.css":               "p{color:red}",
-		"web/later.css":           "b{color:red}",
-		"web/icon.svg":            "<svg/>",
-		"web/text/en.json":        "{}",
-		"web/types.txt":           "not served",
-		modelFile:                 string(pack([]byte("\x00asm"))),
-		labFile:                   string(pack([]byte("\x00lab"))),
+		"web/live.html":    "<!doctype html><p>live",
+		"web/model.html":   "<!doctype html><head><link rel=\"stylesheet\" href=\"web/m.css\"><link rel=\"icon\" href=\"web/icon.svg\"><script type=\"module\" src=\"web/model.js\"></script></head><body></body>",
+		"web/model.js":     "import {b} from \"./b.js\";\nimport \"./a.js\";\nb();\n",
+		"web/b.js":         "import {a} from \"./a.js\";\nexport const b = a;\n",
+		"web/a.js":         "export const a = () => 1; // </script>\n",
+		"web/m.css":        "p{color:red}",
+		"web/later.css":    "b{color:red}",
+		"web/icon.svg":     "<svg/>",
+		"web/text/en.json": "{}",
+		"web/types.txt":    "not served",
+		modelFile:          string(pack([]byte("\x00asm"))),
+		labFile:            string(pack([]byte("\x00lab"))),
 	} {
 		files[name] = &fstest.MapFile{Data: []byte(text)}
 	}
@@ -183,7 +183,7 @@ func TestSite_Whole(t *testing.T) {
 	if err := site(files, dir); err != nil {
 		t.Fatal(err)
 	}
-	for from, to := range map[string]string{"internal/sim/model.html": "index.html", "web/a.js": "web/a.js", modelFile: modelFile, "web/text/en.json": "web/text/en.json", "web/live.html": "replay.html"} {
+	for from, to := range map[string]string{"web/model.html": "index.html", "web/a.js": "web/a.js", modelFile: modelFile, "web/text/en.json": "web/text/en.json", "web/live.html": "replay.html"} {
 		want, err := fs.ReadFile(files, from)
 		if err != nil {
 			t.Fatal(err)
@@ -245,8 +245,8 @@ func TestOneFile_Refuses(t *testing.T) {
 		{"a circle", "web/a.js", `import "./b.js";`, "circle: model.js, b.js, a.js, b.js"},
 		{"a loose import", "web/a.js", "import(`./${b}.js`)", "a.js imports by"},
 		{"no such module", "web/a.js", `import "./none.js";`, "web/none.js"},
-		{"two scripts", "internal/sim/model.html", strings.Repeat(`<script type="module" src="web/a.js"></script>`, 2), "2 scripts"},
-		{"another tag", "internal/sim/model.html", `<img src="web/icon.svg"><script type="module" src="web/a.js"></script></body>`, "web/icon.svg"},
+		{"two scripts", "web/model.html", strings.Repeat(`<script type="module" src="web/a.js"></script>`, 2), "2 scripts"},
+		{"another tag", "web/model.html", `<img src="web/icon.svg"><script type="module" src="web/a.js"></script></body>`, "web/icon.svg"},
 	} {
 		files := small()
 		files[c.file] = &fstest.MapFile{Data: []byte(c.text)}
@@ -263,11 +263,11 @@ const firstMax = 120_000
 // Goal: the page stays small. Method: pack every file that a visitor of /model loads
 // at first.
 func TestPage_WithinItsSize(t *testing.T) {
-	html, err := fs.ReadFile(content, "internal/sim/model.html")
+	html, err := fs.ReadFile(content, "web/model.html")
 	if err != nil {
 		t.Fatal(err)
 	}
-	names := []string{"internal/sim/model.html", "web/loading.js", "web/icon.svg", "web/text/ru.json"}
+	names := []string{"web/model.html", "web/loading.js", "web/icon.svg", "web/text/ru.json"}
 	for _, m := range styleTag.FindAllSubmatch(html, -1) {
 		names = append(names, string(m[1]))
 	}

@@ -39,7 +39,7 @@ func site(files fs.FS, dir string) error {
 		}
 		to := name
 		switch name {
-		case "internal/sim/model.html":
+		case "web/model.html":
 			to = "index.html"
 		case "web/live.html":
 			to = "replay.html" // without a server it opens recordings
@@ -77,7 +77,7 @@ func oneFile(files fs.FS) ([]byte, error) {
 	if !built(files) {
 		return nil, ErrNotBuilt
 	}
-	html, err := fs.ReadFile(files, "internal/sim/model.html")
+	html, err := fs.ReadFile(files, "web/model.html")
 	if err != nil {
 		return nil, err
 	}
