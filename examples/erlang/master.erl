@@ -1,5 +1,11 @@
 %% One of several Erlang nodes is the master: the one that has created a key in Veche. The key
 %% lasts as long as a lease that the master renews. Then another node creates it.
+%%
+%%     erlc master.erl
+%%     erl -noinput -sname a -run master main KEY HOST:PORT...
+%%
+%% Start a server with veche found, and put your code in place of work/2. Its token is the key's create
+%% revision. If a renewal fails, the worker is killed, but not the programs that it has started.
 -module(master).
 -export([run/3, main/1]).
 

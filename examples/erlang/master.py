@@ -5,6 +5,7 @@ as long as a lease that the master renews. Then another process creates it.
     python3 master.py KEY NAME HOST:PORT...
 
 A master that cannot renew its lease is ended by the kernel, and has to be started again.
+The programs that it has started are not stopped.
 """
 import base64
 import http.client

@@ -238,7 +238,8 @@ func TestContain_WithoutAMark(t *testing.T) {
 func TestContain_APIDNamespaceNeedsNoWatchdog(t *testing.T) {
 	s := newShell(t, 1, testbed.Options{})
 	w := testenv.NewWorkers(t, s.dir)
-	unshare := strings.Fields(regexp.MustCompile(`-- (unshare .*) \./scheduler`).FindStringSubmatch(string(must(os.ReadFile("../../docs/elect/containment.md"))))[1])
+	page := string(must(os.ReadFile("../../docs/elect/commands.md")))
+	unshare := strings.Fields(regexp.MustCompile(`-- (unshare .*) \./scheduler`).FindStringSubmatch(page)[1])
 	a := s.elect(append(append([]string{"job", short, "--"}, unshare...), "sh", "workers")...)
 	if probe := exec.Command(unshare[0], append(unshare[1:], "true")...); probe.Run() != nil {
 		t.Log("this user may create no namespaces")

@@ -12,14 +12,14 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// Goal: docs/elect/secret.md works as it stands there, beyond loopback. Method: run its commands on three machines,
+// Goal: docs/elect/voters.md works as it stands there, beyond loopback. Method: run its commands on three machines,
 // with a job that leaves a file.
 func TestSecret_AsDocumented(t *testing.T) {
-	text, err := os.ReadFile("../../docs/elect/secret.md")
-	testenv.Check(t, err)
-	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(strings.ReplaceAll(string(text), "10.0.0.", "10.83.0."), -1)
+	text := testenv.PageText(t, "../../docs/elect/voters.md#start-three-machines")
+	text = strings.ReplaceAll(text, "10.0.0.", "10.83.0.")
+	blocks := regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(text, -1)
 	if len(blocks) != 2 {
-		t.Fatalf("docs/elect/secret.md has %d blocks; this test is for 2", len(blocks))
+		t.Fatalf("docs/elect/voters.md has %d blocks; this test is for 2", len(blocks))
 	}
 	d, w := documented{t: t, dir: t.TempDir()}, &wire{}
 	testenv.Check(t, os.Symlink(testenv.Veche(t), filepath.Join(d.dir, "veche")))

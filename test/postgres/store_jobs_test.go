@@ -35,7 +35,7 @@ func TestStore_RunsTheCrontabLine(t *testing.T) {
 	testenv.Check(t, os.Mkdir(bin, 0o755))
 	testenv.Check(t, os.Symlink(m.Program, filepath.Join(bin, "veche")))
 	testenv.Check(t, os.WriteFile(filepath.Join(bin, "report"), []byte("#!/bin/sh\necho runs; read -r _\n"), 0o755))
-	line := testenv.CodeBlocks(t, "../../docs/elect/commands.md", "text", 1)[0]
+	line := testenv.CodeBlocks(t, "../../docs/elect/recipes.md", "text", 1)[0]
 	line = regexp.MustCompile(`^(\S+ ){5}|--(endpoints|tls) \S+`).ReplaceAllString(line, "")
 	line = strings.ReplaceAll(line, "/usr/local/bin", "'"+bin+"'")
 	p := m.Exec("env", "-i", "PATH=/usr/bin:/bin", `VECHE_STORE="`+g.url+`"`, "/bin/sh", "-c", line)

@@ -15,14 +15,14 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// Goal: the README's lines of Go work as they stand there, in a module of its own: one of three
+// Goal: the library's lines in docs/elect/go.md work as they stand there, in a module of its own: one of three
 // processes leads, and when it is killed, another one. Method: build them as main, with
 // other ports.
 func TestReadme_FirstProgramWorks(t *testing.T) {
 	module := strings.TrimSuffix("veche/", "/") // a release renames the module in this form
 	head := `package main; import ("context"; "log"; "os"; "` + module + `")
 		func main() { name, ctx := os.Args[1], context.Background();`
-	text := head + testenv.CodeBlocks(t, "../../README.md", "go", 1)[0] + "}"
+	text := head + testenv.CodeBlocks(t, "../../docs/elect/go.md#without-a-second-process", "go", 1)[0] + "}"
 	text = withFreePorts(t, text, "127.0.0.1:7001", "127.0.0.1:7002", "127.0.0.1:7003")
 	awaitFailover(t, newModule(t, map[string]string{"main.go": text}))
 }

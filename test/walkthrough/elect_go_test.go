@@ -19,7 +19,7 @@ import (
 // build that text with another address and TTL, and run it against a new server.
 func TestElect_GoProgramAsDocumented(t *testing.T) {
 	t.Parallel()
-	const page = "../../docs/elect/go.md"
+	const page = "../../docs/elect/go.md#a-first-program"
 	server := testbed.Processes(t, 1).Members[0]
 	veche, endpoint, dir := server.Program, server.ClientAddr(), t.TempDir()
 

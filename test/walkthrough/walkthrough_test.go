@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"veche/internal/dev/testbed"
-	"veche/internal/dev/testenv"
 )
 
 const (
@@ -116,13 +115,13 @@ func TestRecovery_AsDocumented(t *testing.T) {
 	m.await(status, "2 of 2 members answer")
 }
 
-// Goal: the README's commands run a program on one of three machines, and on another one after
+// Goal: the commands of docs/elect/voters.md run a program on one of three machines, and on another one after
 // that has failed. Method: the program appends its machine and its token to a shared file.
 func TestElect_AsDocumented(t *testing.T) {
 	t.Parallel()
-	readme := testenv.CodeBlocks(t, "../../README.md", "sh", 10)
+	page := blocks(t, "elect/voters.md#certificates-instead-of-a-secret", 2)
 	m := newMachines(t)
-	m.run(m.operator, readme[6])
+	m.run(m.operator, page[0])
 	for k, name := range []string{"a", "b", "c"} {
 		n := m.founders[k]
 		n.Env = m.operator.Env // without the settings of servers
@@ -130,7 +129,7 @@ func TestElect_AsDocumented(t *testing.T) {
 		program := fmt.Sprintf("#!/bin/sh\necho machine %d $VECHE_TOKEN >>../terms\nexec sleep 600\n", k)
 		must(t, os.WriteFile(filepath.Join(m.home(n), "scheduler.txt"), []byte(program), 0o600))
 		m.run(n, "install scheduler.txt scheduler") // a file that this process has open cannot be run
-		m.start(n, strings.NewReplacer("certs/a", "certs/"+name, "~/", "").Replace(readme[7]))
+		m.start(n, strings.NewReplacer("certs/a", "certs/"+name, "~/", "").Replace(page[1]))
 	}
 	var master, token, next, nextToken int
 	_, err := fmt.Sscanf(m.await("cat ../terms", "\n"), "machine %d %d", &master, &token)
