@@ -20,14 +20,14 @@ import (
 func TestElixir_Guide(t *testing.T) {
 	t.Parallel()
 	p := newErlangProject(t)
-	p.env = append(p.env, "HEX_OFFLINE=1", "LC_ALL=C.UTF-8", "VECHE_PLATFORM=none")
+	p.env = append(p.env, "HEX_OFFLINE=1", "LC_ALL=C.UTF-8")
 	page, err := os.ReadFile(erlangApp + "/../elixir.md")
 	must(t, err)
 	var blocks []string
 	for _, block := range regexp.MustCompile("(?s)```\\w+\n(.*?) *```").FindAllStringSubmatch(string(page), -1) {
-		blocks = append(blocks, strings.ReplaceAll(block[1], "https://HOST/veche.git", "file://"+p.repository))
+		blocks = append(blocks, p.fromGit(block[1]))
 	}
-	if len(blocks) != 14 {
+	if len(blocks) != 15 {
 		t.Fatalf("the guide has %d blocks", len(blocks))
 	}
 	if lines := strings.Count(strings.Join(blocks[1:5], ""), "\n"); lines > 10 {
@@ -78,8 +78,7 @@ func TestElixir_Guide(t *testing.T) {
 	insert("lib/demo/application.ex", "def start(_type, _args) do\n", quiet[1]+"\n")
 	run(`MIX_ENV=test mix run shards.exs >out 2>&1; cat out; ! grep -i 'info' out`, blocks[12])
 
-	wrapped := testenv.CodeBlocks(t, erlangApp+"/../from-global.md", "elixir", 1)[0]
-	p.write(map[string]string{"switch.exs": fmt.Sprintf(fromGlobal, wrapped)})
+	p.write(map[string]string{"switch.exs": fmt.Sprintf(fromGlobal, blocks[14])})
 	run("MIX_ENV=test mix run switch.exs", "already_started", "the new child has the name")
 }
 

@@ -12,7 +12,7 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// Goal: jobs and locks behave with real stewards as singletons.md says. Method: each case has nodes of its own.
+// Goal: jobs and locks behave with real stewards as the README says. Method: each case has nodes of its own.
 func TestErlang_Jobs(t *testing.T) {
 	t.Parallel()
 	ebin, place := compileProbe(t, erlangApp), startService(t).erlangSetting()
@@ -93,7 +93,8 @@ func (e erlangNodes) leadMany() {
 
 // fenceRemoteWork holds a call of the page's module back until the next master has written.
 func (e erlangNodes) fenceRemoteWork() {
-	e.write(map[string]string{"ledger.erl": testenv.CodeBlocks(e.t, erlangApp+"/../singletons.md", "erlang", 2)[1]})
+	ledger := testenv.CodeBlocks(e.t, erlangApp+"/../README.md#work-on-other-nodes", "erlang", 1)[0]
+	e.write(map[string]string{"ledger.erl": ledger})
 	runIn(e.t, e.dir, e.env, "erlc", "-Werror", "-o", e.ebin, "ledger.erl")
 	a, b := e.start("a", 300000), e.start("b", 300000)
 	b.is(`register(test, self()), ets:new(ledger, [named_table, public])`, "ledger")

@@ -198,11 +198,11 @@ func TestErlang_LocalModeInElixir(t *testing.T) {
 	}
 }
 
-// Goal: the script in singletons.md prints what the page says. Method: run it.
+// Goal: the script in the README prints what the page says. Method: run it.
 func TestErlang_SingletonsPage(t *testing.T) {
 	t.Parallel()
-	p, page := newErlangProject(t), erlangApp+"/../singletons.md"
-	p.write(map[string]string{"script": testenv.CodeBlocks(t, page, "erlang", 2)[0]})
+	p, page := newErlangProject(t), erlangApp+"/../README.md#testing"
+	p.write(map[string]string{"script": testenv.CodeBlocks(t, page, "erlang", 1)[0]})
 	out := runIn(t, compileProbe(t, erlangApp), p.env, "sh", "-c", `ERL_FLAGS="-pa . -veche ttl 300000 -kernel logger_level error" escript "$0" 2>log`, filepath.Join(p.dir, "script"))
 	if want := testenv.CodeBlocks(t, page, "text", 1)[0]; out != want {
 		t.Errorf("the script has printed:\n%s\nwant:\n%s", out, want)

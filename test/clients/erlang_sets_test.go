@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// Goal: sets behave with real stewards as sets.md says, with a service and with a store.
+// Goal: sets behave with real stewards as the README says, with a service and with a store.
 func TestErlang_Sets(t *testing.T) {
 	t.Parallel()
 	ebin := compileProbe(t, erlangApp)

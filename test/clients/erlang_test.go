@@ -212,6 +212,7 @@ func newErlangProject(t *testing.T) *erlangProject {
 	t.Cleanup(network.Close)
 	p := &erlangProject{t: t, dir: t.TempDir()}
 	p.env = append(network.Env, "VECHE_PROGRAM=", "PATH="+filepath.Dir(testenv.Veche(t))+":"+os.Getenv("PATH"))
+	p.env = append(p.env, "VECHE_PLATFORM=none")                 // the program is on the path
 	p.env = append(p.env, "STATE_DIRECTORY=", "XDG_STATE_HOME=") // so that votes are kept in the network's HOME
 	repository := filepath.Join(t.TempDir(), "veche.git")
 	must(t, os.CopyFS(filepath.Join(repository, "clients/erlang/veche/src"), os.DirFS(erlangApp+"/src")))
@@ -223,8 +224,16 @@ func newErlangProject(t *testing.T) *erlangProject {
 
 // block returns the README's first block in a language.
 func (p *erlangProject) block(language string) string {
-	text := testenv.CodeBlocks(p.t, erlangApp+"/../README.md", language, map[string]int{"erlang": 1, "sh": 1, "elixir": 2}[language])[0]
-	return strings.ReplaceAll(text, "https://HOST/veche.git", "file://"+p.repository)
+	return p.fromGit(testenv.CodeBlocks(p.t, erlangApp+"/../README.md#a-first-singleton", language, 1)[0])
+}
+
+// fromGit replaces a page's dependency on Hex by one on the project's repository. test/install tries that on Hex.
+func (p *erlangProject) fromGit(text string) string {
+	url, dir := `"file://`+p.repository+`"`, `"clients/erlang/veche"`
+	return strings.NewReplacer(
+		`{:veche, "~> 0.1"}`, `{:veche, git: `+url+`, sparse: `+dir+`}`,
+		`{deps, [veche]}`, `{deps, [{veche, {git_subdir, `+url+`, {branch, "main"}, `+dir+`}}]}`,
+	).Replace(text)
 }
 
 func (p *erlangProject) write(files map[string]string) {

@@ -41,6 +41,13 @@ func (p project) fencing(t *testing.T) {
 	if got := p.run(t, `psql -XAt "$1" -c 'SELECT entry FROM ledger ORDER BY id'`, db); got != "before the pause\nit's the successor" {
 		t.Errorf("the ledger has %q", got)
 	}
+
+	// The recipe's command is accepted with the newest token, and refused with the stale one.
+	write := "DATABASE_URL=$1 VECHE_TOKEN=$2\n" + p.blocks(t, "../../docs/elect/recipes.md#fencing", 1)[0]
+	p.run(t, write, db, newest)
+	if err := p.command(write, db, stale).Run(); err == nil {
+		t.Error("the recipe's command has written with a stale token")
+	}
 }
 
 // startPostgres starts a database that listens only on a socket in its own directory, and returns its address.

@@ -29,7 +29,7 @@ const (
 	logAll = "import logging\nlogging.basicConfig(level=logging.INFO, format='level=%(levelname)s msg=%(message)s')\n"
 )
 
-// Goal: with the files of gunicorn.md, one worker of all machines runs the job and hands it over, all
+// Goal: with the README's files, one worker of all machines runs the job and hands it over, all
 // workers take locks, and no voter notices. Method: run gunicorn, kill the master, reload and recycle the
 // workers. The TTL is longer than the test's patience, so each new master proves a release.
 func TestPython_Gunicorn(t *testing.T) {
@@ -71,7 +71,7 @@ type site struct {
 
 func (s *site) start(t *testing.T, p project) {
 	s.dir = t.TempDir()
-	b := p.blocks(t, pythonPackage+"/gunicorn.md", 5)
+	b := p.blocks(t, pythonPackage+"/README.md#gunicorn", 5)
 	voters := []string{testenv.FreeAddr(t), testenv.FreeAddr(t), testenv.FreeAddr(t)}
 	recorder, err := os.ReadFile("testdata/recorder.py")
 	must(t, err)

@@ -80,7 +80,7 @@ func TestPostgres_WorkerOnFly(t *testing.T) {
 		fly() { case $1 in secrets | scale) echo "$3" ;; apps | deploy) ;; *) false ;; esac; }
 		`
 	p, db := newProject(t), pgserver.For(t)
-	b := p.blocks(t, "../../docs/elect/platforms.md", 3)
+	b := p.blocks(t, "../../docs/elect/containers.md#a-python-worker-on-flyio", 3)
 	worker, config, commands := b[0], b[1], b[2]
 	secret, count, _ := strings.Cut(p.run(t, fly+commands, db.URL()), "\n")
 	if count != "2" || !strings.Contains(config, `kill_signal = "SIGTERM"`) {

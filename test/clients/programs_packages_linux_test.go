@@ -38,7 +38,8 @@ func TestErlang_ProgramsEndWithTheTerm(t *testing.T) {
 	rest, err := os.ReadFile("testdata/tasks.exs")
 	must(t, err)
 	script := filepath.Join(ebin, "tasks.exs")
-	must(t, os.WriteFile(script, append([]byte(testenv.CodeBlocks(t, erlangApp+"/../README.md", "elixir", 2)[1]), rest...), 0o600))
+	job := testenv.CodeBlocks(t, erlangApp+"/../README.md#supervision", "elixir", 1)[0]
+	must(t, os.WriteFile(script, append([]byte(job), rest...), 0o600))
 	endPrograms(t, map[string]func(master){"tasks": masterFaults["resign"]}, nil, env, []string{"task"},
 		"elixir", "-pa", ebin, script)
 }

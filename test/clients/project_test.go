@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"veche/internal/dev/testenv"
 )
 
 // project is a user's directory outside the checkout. Its commands find veche, and a Python that
@@ -87,11 +89,10 @@ func (p program) await(pattern string) string {
 	}
 }
 
-// blocks returns the code blocks of a page, with the address of the project's service.
+// blocks returns the code blocks of a page or section, with the address of the project's service.
 func (p project) blocks(t *testing.T, page string, want int) (blocks []string) {
-	text, err := os.ReadFile(page)
-	must(t, err)
-	for _, block := range regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(string(text), -1) {
+	text := testenv.PageText(t, page)
+	for _, block := range regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(text, -1) {
 		blocks = append(blocks, strings.ReplaceAll(block[1], "127.0.0.1:2379", p.endpoint))
 	}
 	if len(blocks) != want {

@@ -63,11 +63,11 @@ func TestPython_Installed(t *testing.T) {
 		})
 	}
 	t.Run("unit test of the README", func(t *testing.T) {
-		code := p.blocks(t, pythonPackage+"/README.md", 2)[1]
+		code := p.blocks(t, pythonPackage+"/README.md#testing", 1)[0]
 		p.run(t, `mkdir unit && cd unit && printf %s "$1" >test_job.py && timeout 5m python3 -m unittest 2>log && grep "Ran 1 test" log || { cat log; false; }`, code)
 	})
 	t.Run("README", func(t *testing.T) {
-		code := p.blocks(t, pythonPackage+"/README.md", 2)[0]
+		code := p.blocks(t, pythonPackage+"/README.md#a-first-program", 1)[0]
 		first := p.startPython(t, code)
 		old, _ := strconv.Atoi(first.await(`master with token (\d+)`))
 		second := p.startPython(t, code)

@@ -10,10 +10,12 @@ import (
 	"testing"
 )
 
-// recipes runs every block of docs/elect/recipes.md as it is printed there.
+// recipes runs the blocks of docs/elect/recipes.md as they are printed there, and the unit test of docs/elect/go.md.
+// The block on fencing is run by fencing, and the crontab line by test/postgres.
 func (p project) recipes(t *testing.T) {
-	b := p.blocks(t, "../../docs/elect/recipes.md", 9)
-	follow, put, serve, resolve, lockCommand, lockProgram, worker := b[0], b[1], b[2], b[3], b[4], b[5], b[6]
+	b := p.blocks(t, "../../docs/elect/recipes.md", 11)
+	lockCommand, lockProgram := b[0], b[1]
+	serve, resolve, follow, put, worker, route := b[5], b[6], b[7], b[8], b[9], b[10]
 	usual := p
 	p.ttl = "30s" // so that a stall of the machine ends no term
 	// Both commands run until they get a line.
@@ -67,7 +69,7 @@ func (p project) recipes(t *testing.T) {
 	})
 	t.Run("unit test", func(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "scheduler_test.go")
-		must(t, os.WriteFile(file, []byte(b[8]), 0o600))
+		must(t, os.WriteFile(file, []byte(p.blocks(t, "../../docs/elect/go.md#testing", 1)[0]), 0o600))
 		env := append(os.Environ(), "VECHE_PROGRAM="+p.program)
 		if out := runIn(t, ".", env, "go", "test", "-v", "-count=1", file); !strings.Contains(out, "--- PASS: TestStartsAgain") {
 			t.Error(out)
@@ -75,7 +77,7 @@ func (p project) recipes(t *testing.T) {
 	})
 	t.Run("stale views", func(t *testing.T) {
 		p.startPython(t, worker, "a").await("workers a")
-		router := usual.startPython(t, b[7])
+		router := usual.startPython(t, route)
 		router.await(`current \['a'\]`)
 		p.server.Pause()
 		defer p.server.Resume()

@@ -99,11 +99,12 @@ func (e erlangNodes) useKeysAndGroups() {
 	n.until(`veche:leader(group) =:= {ok, {J, <<"here">>}}`)
 }
 
-// Goal: the page on FastAPI works as it is written. Method: stop the master, and see the next one read its state.
+// Goal: the file for FastAPI works as it is written. Method: stop the master, and see the next one read its state.
 func TestStore_FastAPI(t *testing.T) {
 	t.Parallel()
 	s, dir := startStore(t), t.TempDir()
-	must(t, os.WriteFile(dir+"/app.py", []byte(testenv.CodeBlocks(t, pythonPackage+"/fastapi.md", "python", 1)[0]), 0o600))
+	app := testenv.CodeBlocks(t, pythonPackage+"/README.md#fastapi", "python", 1)[0]
+	must(t, os.WriteFile(dir+"/app.py", []byte(app), 0o600))
 	start := func(address string) *child.Process {
 		host, port, _ := strings.Cut(address, ":")
 		cmd := exec.Command(python, "-m", "uvicorn", "app:app", "--host", host, "--port", port)

@@ -12,7 +12,7 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// Goal: with the files of gunicorn.md, a worker of uWSGI runs the job, and the history has a reload as a planned stop.
+// Goal: with the README's files, a worker of uWSGI runs the job, and the history has a reload as a planned stop.
 // Method: the requests prove that each worker runs, since uWSGI drops a signal that comes earlier.
 func TestPython_Uwsgi(t *testing.T) {
 	t.Parallel()
@@ -36,7 +36,7 @@ func TestPython_Uwsgi(t *testing.T) {
 func startUwsgi(t *testing.T, p project, flags string) *site {
 	address := testenv.FreeAddr(t)
 	s := &site{machines: 1, dir: t.TempDir(), urls: []string{"http://" + address}}
-	b := p.blocks(t, pythonPackage+"/gunicorn.md", 5)
+	b := p.blocks(t, pythonPackage+"/README.md#gunicorn", 5)
 	patient := strings.NewReplacer("timeout=20", "timeout=600", "close, 5", "close, 600")
 	for file, text := range map[string]string{"cluster.py": b[0], "app.py": b[1], "wsgi.py": b[4]} {
 		must(t, os.WriteFile(filepath.Join(s.dir, file), []byte(patient.Replace(text)), 0o600))
