@@ -1,7 +1,6 @@
 package tree
 
 import (
-	"cmp"
 	"regexp"
 	"slices"
 	"strings"
@@ -10,39 +9,41 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// Goal: the README's lines for Erlang are those that test/clients runs.
-func TestReadme_ErlangIsTheTestedExample(t *testing.T) {
-	readme := read(t, "README.md")
-	for _, language := range []string{"erlang", "sh"} {
-		block := testenv.CodeBlocks(t, "clients/erlang/README.md", language, 1)[0]
-		if !strings.Contains(readme, "```"+language+"\n"+block+"```") {
-			t.Errorf("README.md lacks this block of clients/erlang/README.md:\n%s", block)
+// Goal: the README's examples are parts of those that test/clients runs. Method: the guide has each of their lines.
+func TestReadme_ExamplesAreTheTestedOnes(t *testing.T) {
+	for language, section := range map[string]string{
+		"erlang": "clients/erlang/README.md#a-first-singleton",
+		"elixir": "clients/erlang/README.md#a-first-singleton",
+		"python": "docs/elect/containers.md#a-python-worker-on-flyio",
+	} {
+		tested := testenv.CodeBlocks(t, section, language, 1)[0]
+		for line := range strings.Lines(testenv.CodeBlocks(t, "README.md", language, 1)[0]) {
+			if !strings.Contains(tested, strings.TrimSpace(line)) {
+				t.Errorf("%s lacks this line of README.md:\n%s", section, line)
+			}
 		}
 	}
 }
 
-// Goal: the README's lines for PostgreSQL, fixed machines and Kubernetes are those of the tested guides.
-func TestReadme_ElixirIsTheTestedExample(t *testing.T) {
-	lines := testenv.CodeBlocks(t, "README.md", "elixir", 4)
-	for k, page := range []string{"clients/erlang/elixir.md", "clients/erlang/README.md", "docs/elect/kubernetes.md"} {
-		if !strings.Contains(read(t, page), strings.TrimSpace(lines[k])) {
-			t.Errorf("%s lacks this line of README.md:\n%s", page, lines[k])
+// Goal: each setting in the README's table leads to a guide that uses it. Method: follow the row's link.
+func TestReadme_EachSettingHasAGuide(t *testing.T) {
+	rows := tableRows(t, read(t, "README.md"), "In production")
+	if len(rows) != 4 {
+		t.Errorf("README.md has %d settings, want 4", len(rows))
+	}
+	for _, row := range rows {
+		m := regexp.MustCompile(`\]\((.*?)\) \| .([\w-]+)`).FindStringSubmatch(row)
+		if m == nil || !strings.Contains(testenv.PageText(t, m[1]), m[2]) {
+			t.Errorf("this row links to no guide with its setting: %s", row)
 		}
 	}
 }
 
-// Goal: each setting has a command line beside its line for Elixir, and the two name the same setting.
-func TestReadme_EachSettingIsAlsoACommand(t *testing.T) {
-	pairs := regexp.MustCompile("```sh\n(.*veche elect .*)\n```\n\n```elixir\nconfig :veche, (\\w+):").
-		FindAllStringSubmatch(read(t, "README.md"), -1)
-	if len(pairs) != 4 {
-		t.Errorf("README.md has %d settings with a command line, want 4", len(pairs))
-	}
-	for _, pair := range pairs {
-		flag := cmp.Or(map[string]string{"nodes": " --peers ", "store": "VECHE_STORE="}[pair[2]], " --"+pair[2]+" ")
-		if !strings.Contains(pair[1], flag) {
-			t.Errorf("%s lacks %s", pair[1], flag)
-		}
+// Goal: a stranger reaches the command that elects a master within the README's first 100 words.
+func TestReadme_BeginsWithACommand(t *testing.T) {
+	before, _, _ := strings.Cut(read(t, "README.md"), "\nveche elect ")
+	if words := len(strings.Fields(before)); words > 100 {
+		t.Errorf("the first command stands after %d words", words)
 	}
 }
 
