@@ -33,7 +33,7 @@ func TestReadme_LibraryGuideLeads(t *testing.T) {
 	text := testenv.CodeBlocks(t, "../../docs/library/guide.md", "go", 4)[0]
 	text = withFreePorts(t, text, "10.0.0.1:7000", "10.0.0.2:7000", "10.0.0.3:7000")
 	dir := newModule(t, map[string]string{"main.go": text})
-	certs := strings.Fields(testenv.CodeBlocks(t, "../../docs/library/guide.md", "sh", 1)[0])
+	certs := strings.Fields(testenv.CodeBlocks(t, "../../docs/library/guide.md", "sh", 2)[1])
 	runIn(t, dir, testenv.Veche(t), certs[1:]...)
 	awaitFailover(t, dir)
 }
