@@ -10,7 +10,7 @@ import (
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 )
 
-// Goal: the differences that docs/etcd/differences.md lists for batches and for changes of members are those of the
+// Goal: the differences that package etcdapi documents for batches and for changes of members are those of the
 // real etcd. Method: the same requests to both kinds of cluster.
 func TestDifferences_AsListed(t *testing.T) {
 	t.Parallel()

@@ -18,7 +18,7 @@ import (
 func TestClients_AsDocumented(t *testing.T) {
 	testenv.Parallel(t)
 	c := start(t, "veche")
-	blocks := testenv.CodeBlocks(t, "../../docs/etcd/clients.md", "sh", 4)
+	blocks := testenv.CodeBlocks(t, "../../docs/etcd/clients.md#using-the-api", "sh", 4)
 	// The watch never ends by itself.
 	blocks[1] = "mkfifo events\n" + strings.TrimSpace(blocks[1]) + " >events &\nhead -n 3 events; kill $!"
 	blocks[3] += `echo "left: $(etcdctl get --prefix backup/)."`
@@ -43,12 +43,13 @@ func TestClients_AsDocumented(t *testing.T) {
 	}
 }
 
-// Goal: the commands of docs/etcd/users.md confine a user to its prefix. Method: run them, with a flag
-// in place of the prompt for a password, and make the page's check.
+// Goal: the commands of docs/etcd/clients.md confine a user to its prefix. Method: run them, with a flag
+// in place of the prompt for a password, and try a key on each side of the prefix.
 func TestUsers_EnablingAsDocumented(t *testing.T) {
 	testenv.Parallel(t)
 	c := start(t, "veche")
-	script := strings.ReplaceAll(testenv.CodeBlocks(t, "../../docs/etcd/users.md", "sh", 3)[0], "user add", "user add --new-user-password=secret")
+	enable := testenv.CodeBlocks(t, "../../docs/etcd/clients.md#users-and-permissions", "sh", 3)[0]
+	script := strings.ReplaceAll(enable, "user add", "user add --new-user-password=secret")
 	cmd := exec.CommandContext(t.Context(), "sh", "-ec", script+"etcdctl --user app:secret put job/test 1; ! etcdctl --user app:secret put other 1")
 	cmd.Env = append(os.Environ(), "PATH="+filepath.Dir(built(t).etcdctl)+":"+os.Getenv("PATH"),
 		"ETCDCTL_ENDPOINTS="+c.endpoints[0], "ETCDCTL_COMMAND_TIMEOUT="+readyMax.String(), "ETCDCTL_DIAL_TIMEOUT="+readyMax.String())
@@ -60,7 +61,7 @@ func TestUsers_EnablingAsDocumented(t *testing.T) {
 	}
 }
 
-// Goal: docs/etcd/users.md leads back from a lost root password, and loses nothing. Method: follow its
+// Goal: docs/etcd/clients.md leads back from a lost root password, and loses nothing. Method: follow its
 // steps on one member of three that have only passwords.
 func TestUsers_LostRootPasswordAsDocumented(t *testing.T) {
 	testenv.Parallel(t)
@@ -68,7 +69,7 @@ func TestUsers_LostRootPasswordAsDocumented(t *testing.T) {
 	for _, args := range []string{"put key kept", "user add root:lost", "user grant-role root root", "auth enable"} {
 		c.says(c.n1, "", strings.Fields(args)...)
 	}
-	const page = "../../docs/etcd/users.md"
+	const page = "../../docs/etcd/clients.md#users-and-permissions"
 	dir, blocks := t.TempDir(), testenv.CodeBlocks(t, page, "sh", 3)
 	run := func(script string) (string, error) {
 		cmd := exec.CommandContext(t.Context(), "sh", "-ec", strings.ReplaceAll(script, "127.0.0.1:2379", c.endpoints[0]))
@@ -87,7 +88,7 @@ func TestUsers_LostRootPasswordAsDocumented(t *testing.T) {
 	}
 	usual := c.n1.Flags
 	rescue := slices.Clone(usual)
-	for flag := range strings.FieldsSeq(testenv.CodeBlocks(t, page, "text", 2)[1]) {
+	for flag := range strings.FieldsSeq(testenv.CodeBlocks(t, page, "text", 1)[0]) {
 		rescue = append(rescue, strings.NewReplacer("127.0.0.1:2379", c.endpoints[0], "=rescue/", "="+dir+"/rescue/").Replace(flag))
 	}
 	restart(rescue)

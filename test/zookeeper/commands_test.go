@@ -5,7 +5,6 @@ package zookeeper
 import (
 	"context"
 	"fmt"
-	"os"
 	"path"
 	"regexp"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"testing"
 
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 	"veche/internal/local/zktest"
 	"veche/internal/state/zkwire"
 )
@@ -51,7 +51,7 @@ func fieldsOf(bed *testbed.Cluster, c client, word string) []string {
 // Method: the same session at both. A comparison is repeated until it holds, since ZooKeeper counts a packet after sending it.
 func TestCommands_MatchZooKeepers(t *testing.T) {
 	t.Parallel()
-	page := string(must(os.ReadFile("../../docs/reference/zookeeper-commands.md")))
+	page := testenv.PageText(t, "../../docs/zookeeper/clients.md#four-letter-commands")
 	for _, name := range oneSided {
 		if !strings.Contains(page, "`"+name+"`") {
 			t.Errorf("the manual lacks %s", name)

@@ -216,7 +216,7 @@ func describe(q zkwire.Request) string {
 	return text
 }
 
-// generator draws requests. It leaves out where Veche follows ZooKeeper 3.9, which docs/zookeeper/differences.md lists:
+// generator draws requests. It leaves out where Veche follows ZooKeeper 3.9, which docs/zookeeper/clients.md mentions:
 // all nodes may be read by exists and by watches, and a path has one kind of watch.
 type generator struct {
 	*rand.Rand

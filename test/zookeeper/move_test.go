@@ -204,7 +204,7 @@ func moveOut(t *testing.T, members int) {
 	mustHaveTree(t, n1.ZooKeeperAddr(), want)
 }
 
-const movingPage = "../../docs/zookeeper/moving.md"
+const movingPage = "../../docs/operate/migrating.md#from-zookeeper"
 
 // readerIn returns a function that runs a block of the page in dir, and checks its output apart from numbers.
 func readerIn(t *testing.T, dir string) func(script, want string) {
@@ -225,7 +225,7 @@ func readerIn(t *testing.T, dir string) func(script, want string) {
 	}
 }
 
-// Goal: the procedures of docs/zookeeper/moving.md carry a tree in and out again, and print what it shows, apart from numbers.
+// Goal: the procedures of the manual carry a tree in and out again, and print what it shows, apart from numbers.
 // Method: the test stops and starts the ZooKeepers and Veche where the page tells the reader to.
 func TestMoveLong_Page(t *testing.T) {
 	testenv.Long(t)

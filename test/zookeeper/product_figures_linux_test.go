@@ -3,7 +3,6 @@ package zookeeper
 import (
 	"context"
 	"fmt"
-	"os"
 	"regexp"
 	"strconv"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 	"veche/internal/state/zkwire"
 )
 
@@ -72,7 +72,7 @@ func TestFigures_FollowTheRequests(t *testing.T) {
 
 		must(c.Send(zkwire.Request{Op: zkwire.OpClose}, get("/"), get("/")))
 		awaitFigures(bed, learner, map[string]float64{"packets_sent": 9, "outstanding_requests": 0, "ephemerals_count": 0, "approximate_data_size": size})
-		page := string(must(os.ReadFile("../../docs/reference/zookeeper-commands.md")))
+		page := testenv.PageText(bed, "../../docs/zookeeper/clients.md#four-letter-commands")
 		for name := range awaitFigures(bed, leader, map[string]float64{"learners": 1, "synced_observers": 1, "synced_followers": 0}) {
 			if !strings.Contains(page, "`"+name+"`") {
 				bed.Errorf("the manual lacks %s", name)

@@ -13,7 +13,7 @@ import (
 	"veche/internal/dev/testpki"
 )
 
-// Goal: the example of docs/zookeeper/security.md prints what it shows. Method: one shell makes the stores that a team with
+// Goal: the manual's example of SASL prints what it shows. Method: one shell makes the stores that a team with
 // ZooKeeper has, and runs the commands as they stand there.
 func TestSecurityPage_ExampleRuns(t *testing.T) {
 	testenv.Long(t)
@@ -22,7 +22,7 @@ func TestSecurityPage_ExampleRuns(t *testing.T) {
 		return
 	}
 	blocks := func(language string, n int) []string {
-		return testenv.CodeBlocks(t, "../../docs/zookeeper/security.md", language, n)
+		return testenv.CodeBlocks(t, "../../docs/zookeeper/clients.md#tls-and-sasl", language, n)
 	}
 	ca, dir := testpki.New(t, testpki.CertManager), t.TempDir()
 	server, client := ca.Issue("n1", testpki.Both, "127.0.0.1"), issueForAcme(ca, "broker")
