@@ -141,7 +141,7 @@ func TestCerts_RenewAndRevoke(t *testing.T) {
 }
 
 // Goal: a cluster changes from one authority to another without a pause. Method: two directories
-// whose ca.crt has both, as docs/operate/tls.md says; each must still sign with its own key. In the end
+// whose ca.crt has both, as docs/operate/security.md says; each must still sign with its own key. In the end
 // remove the old authority, which has revoked a client.
 func TestCerts_TwoAuthorities(t *testing.T) {
 	old, next := t.TempDir(), t.TempDir()

@@ -216,8 +216,8 @@ func TestServe_PassesAnEntryWhoseValueIsGone(t *testing.T) {
 	})
 }
 
-// Goal: the last copy can be given up, and its files bring the value back, as docs/operate/damage.md says. Method: remove its
-// member by force, and copy that member's blob files to another one.
+// Goal: the last copy can be given up, and its files bring the value back, as docs/operate/recovery.md says.
+// Method: remove its member by force, and copy that member's blob files to another one.
 func TestServe_LosesAValueWithItsLastMember(t *testing.T) {
 	testenv.Long(t)
 	testenv.Parallel(t)
@@ -243,8 +243,8 @@ func TestServe_LosesAValueWithItsLastMember(t *testing.T) {
 	})
 }
 
-// Goal: a member without its folder of values fetches them all. Method: follow docs/operate/damage.md, and then read
-// from that member alone.
+// Goal: a member without its folder of values fetches them all. Method: follow docs/operate/recovery.md,
+// and then read from that member alone.
 func TestServe_FetchesALostFolder(t *testing.T) {
 	testenv.Long(t)
 	testenv.Parallel(t)

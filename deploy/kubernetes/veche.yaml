@@ -1,4 +1,4 @@
-# Three servers with TLS. README.md beside this file says how to use it.
+# Three servers with TLS. See docs/operate/operations.md#run-on-kubernetes.
 apiVersion: v1
 kind: Namespace
 metadata:
@@ -42,7 +42,7 @@ spec:
     matchLabels: {app: veche}
 ---
 # The founders. They are not among the StatefulSet's own variables, so that applying this file
-# again does not undo the kubectl set env of README.md.
+# again does not undo the kubectl set env of that page.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -74,7 +74,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The certificate {{ $labels.subject }} in {{ $labels.file }} on {{ $labels.instance }} is near its end, or beyond it."
-          description: "Renew it. See docs/operate/tls.md#rotate-certificates-before-they-expire."
+          description: "Renew it. See docs/operate/security.md#rotate-certificates."
 
       - alert: VecheStoreNearlyFull
         expr: etcd_mvcc_db_total_size_in_bytes > 0.8 * (etcd_server_quota_backend_bytes > 0)
@@ -90,7 +90,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Member {{ $labels.member }} has paused for lack of disk or memory, so the cluster survives one failure less."
-          description: "veche status says what it needs. See docs/operate/sizing.md#when-one-member-lacks-room."
+          description: "veche status says what it needs. See docs/operate/troubleshooting.md#one-member-is-out-of-space."
 
       - alert: VecheDiskNearlyFull
         expr: veche_disk_free_bytes < 0.25 * veche_disk_data_bytes
@@ -128,14 +128,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "No other member supplies a value that is damaged on {{ $labels.instance }}."
-          description: "Start all members, and remove none. See docs/operate/damage.md#no-copy-arrives."
+          description: "Start all members, and remove none. See docs/operate/recovery.md#no-intact-copy-is-available."
 
       - alert: VecheValuesLost
         expr: max without (instance) (veche_values_lost > 0)
         labels: {severity: critical}
         annotations:
           summary: "A value is damaged on every member."
-          description: "Put or delete its key. See docs/operate/damage.md#a-lost-value."
+          description: "Put or delete its key. See docs/operate/recovery.md#a-value-is-lost."
 
       - alert: VecheDataDiffer
         expr: max without (instance) (veche_member_data_differs == 1)
@@ -167,7 +167,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The election {{ $labels.election }} of {{ $labels.job }} has no master, so its job does not run."
-          description: "The candidates' logs say why. See docs/operate/masters.md#there-is-no-master."
+          description: "The candidates' logs say why. See docs/operate/troubleshooting.md#there-is-no-master."
 
       # If each failure restarts the only candidate, its counter never rises, and only the timestamp changes.
       # The last line is for processes that fail before their elections count as lasting.
@@ -179,7 +179,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The master of {{ or $labels.election `an election` }} in {{ $labels.job }} has failed several times within 15 minutes."
-          description: "veche elections --history says why. See docs/operate/masters.md#the-master-keeps-failing."
+          description: "veche elections --history says why. See docs/operate/troubleshooting.md#the-master-changes-too-often."
 
       - alert: VecheNoStandby
         expr: |
@@ -191,4 +191,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Further candidates for {{ $labels.election }} of {{ $labels.job }} run, but none is in the queue, so none could take over."
-          description: "Their logs say why. See docs/operate/masters.md#there-is-no-standby."
+          description: "Their logs say why. See docs/operate/troubleshooting.md#there-is-no-standby."

@@ -16,7 +16,7 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-const mastersPage = "../../docs/operate/masters.md"
+const mastersPage = "../../docs/operate/troubleshooting.md#leader-election"
 
 // asDocumented runs a command line of the manual, with further flags.
 func (s *shell) asDocumented(line, flags string) *child.Process {
@@ -28,7 +28,7 @@ func (s *shell) asDocumented(line, flags string) *child.Process {
 // Method: each has a file of its own, which its job touches once. The test makes that of the master old.
 func TestCheck_ReplacesAHungJobAsDocumented(t *testing.T) {
 	s := newShell(t, 1, testbed.Options{})
-	line := testenv.CodeBlocks(t, mastersPage, "sh", 2)[1]
+	line := testenv.CodeBlocks(t, mastersPage, "sh", 1)[0]
 	start := func(name string) *child.Process {
 		edits := strings.NewReplacer("/tmp/job.alive", name+".alive", "--check-start 1m", "--check-start 1s",
 			"./scheduler", "sh -c 'touch "+name+".alive; echo runs; read line'")
@@ -49,10 +49,10 @@ func TestCheck_ReplacesAHungJobAsDocumented(t *testing.T) {
 // Goal: the manual's stand-in pauses a job, which resumes when that is stopped.
 func TestPriority_PausesAJobAsDocumented(t *testing.T) {
 	s := newShell(t, 1, testbed.Options{})
-	line := regexp.MustCompile("veche elect job --priority [^`]+").Find(must(os.ReadFile(mastersPage)))
+	line := regexp.MustCompile("veche elect job --priority [^`]+").FindString(testenv.PageText(t, mastersPage))
 	job := s.elect("job", "--priority=1", "--", "sh", "-c", "echo runs; exec sleep 600")
 	job.Out.Expect("runs")
-	standIn := s.asDocumented(string(line), "--name=pause --ttl=10m")
+	standIn := s.asDocumented(line, "--name=pause --ttl=10m")
 	job.Log.Await("msg=waiting", "master=pause")
 	standIn.Signal(syscall.SIGTERM)
 	job.Out.Expect("runs")

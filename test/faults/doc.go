@@ -14,7 +14,7 @@
 // or becomes a reset. No kernel module like netem is needed, and no program but the
 // Go toolchain and, for a disk that stalls, mount and mkfs.ext4 with loop devices;
 // it needs Linux, root and /dev/net/tun, and fails without them. tls_test.go runs what
-// docs/operate/tls.md says, with bash, curl and openssl.
+// docs/operate/security.md says, with bash, curl and openssl.
 //
 // What it must never do: pass because something was missing, send a packet
 // outside its own namespaces, or count an unknown outcome as a promise.

@@ -13,23 +13,21 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// Goal: docs/operate/tls.md works as it stands there, with etcdctl, curl, OpenSSL and a Go program.
-// Method: run its blocks in turn, each on the machine that it is for, with the addresses of
-// these machines, and with a copy in the place of scp.
+// Goal: docs/operate/operations.md#start-three-servers and docs/operate/security.md work as they stand, with etcdctl,
+// curl, OpenSSL and a Go program. Method: run their blocks in turn, each on the machine that it is for, with the
+// addresses of these machines, and with a copy in the place of scp.
 func TestTLS_AsDocumented(t *testing.T) {
-	text, err := os.ReadFile("../../docs/operate/tls.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	text := testenv.PageText(t, "../../docs/operate/operations.md#start-three-servers") +
+		testenv.PageText(t, "../../docs/operate/security.md")
 	var blocks []string
-	for k, part := range strings.Split(strings.ReplaceAll(string(text), "10.0.0.", "10.83.0."), "```") {
+	for k, part := range strings.Split(strings.ReplaceAll(text, "10.0.0.", "10.83.0."), "```") {
 		if k%2 == 1 && !strings.HasPrefix(part, "text\n") { // test/walkthrough compares the output
 			_, part, _ = strings.Cut(part, "\n")
 			blocks = append(blocks, part)
 		}
 	}
 	if len(blocks) != 8 {
-		t.Fatalf("docs/operate/tls.md has %d blocks; this test is for 8", len(blocks))
+		t.Fatalf("the pages have %d blocks; this test is for 8", len(blocks))
 	}
 	d := documented{t: t, dir: t.TempDir()}
 	for _, program := range []string{testenv.Veche(t), testenv.Program(t, "etcdctl", "../etcd", "go.etcd.io/etcd/etcdctl/v3")} {
@@ -43,7 +41,7 @@ func TestTLS_AsDocumented(t *testing.T) {
 	program := exec.Command("go", "build", "-o", filepath.Join(d.dir, "program"), filepath.Join(d.dir, "main.go"))
 	program.Dir = "../etcd" // whose module has etcd's client
 	if out, err := program.CombinedOutput(); err != nil {
-		t.Fatalf("build the program of docs/operate/tls.md: %v\n%s", err, out)
+		t.Fatalf("build the program of docs/operate/security.md: %v\n%s", err, out)
 	}
 
 	w := &wire{}

@@ -59,7 +59,7 @@ func TestInstall(t *testing.T) {
 		data.serve(t, filepath.Join(prefix, "bin", "veche"), "v0.0.0-dev+"+head[:7])
 	})
 	t.Run("make dist", func(t *testing.T) {
-		const keys = "deploy/kubernetes/certs" // as its README leaves them
+		const keys = "deploy/kubernetes/certs" // as the manual leaves them
 		must(t, os.CopyFS(filepath.Join(repo.dir, keys), fstest.MapFS{"ca.key": {}}))
 		repo.run(t, "make", "dist", "VERSION="+version, "PLATFORMS=linux/"+runtime.GOARCH)
 		dist, root, name := place{dir: filepath.Join(repo.dir, "dist")}, t.TempDir(), "veche_0.1.0_linux_"+runtime.GOARCH

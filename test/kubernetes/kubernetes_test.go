@@ -90,15 +90,12 @@ func TestKubernetes_RunsOnVeche(t *testing.T) {
 	p.await("pod/veche-0\npod/veche-1\n", pods...)
 }
 
-// setEnvAndApply runs the kubectl set env of the manifest's README, and applies the manifest again. The
+// setEnvAndApply runs the kubectl set env of the manual, and applies the manifest again. The
 // servers must then have VECHE_JOIN and no list of founders, since they refuse both together.
 func (p *controlPlane) setEnvAndApply(manifest string) {
 	p.Helper()
-	readme, err := os.ReadFile(filepath.Join(filepath.Dir(manifest), "README.md"))
-	if err != nil {
-		p.Fatal(err)
-	}
-	_, command, _ := strings.Cut(string(readme), "```sh\nkubectl ")
+	block := testenv.CodeBlocks(p, "../../docs/operate/operations.md#run-on-kubernetes", "sh", 2)[1]
+	command := strings.TrimPrefix(block, "kubectl ")
 	command, _, _ = strings.Cut(strings.ReplaceAll(command, "\\\n", ""), "\n")
 	for _, args := range [][]string{strings.Fields(command), {"apply", "-f", manifest}} {
 		if out, err := p.kubectl(args...); err != nil {

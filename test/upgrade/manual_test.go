@@ -17,10 +17,10 @@ import (
 // varying matches the ids, and who leads in which term.
 var varying = regexp.MustCompile(`\b[0-9a-f]{12,}\b|n\d leads in term \d+`)
 
-// Goal: the procedure of docs/operate/upgrading.md upgrades a cluster of the last release. Method:
+// Goal: the procedure of docs/operate/operations.md upgrades a cluster of the last release. Method:
 // run its commands around each restart, compare their output with the page, and read an earlier key.
 func TestUpgrading_AsDocumented(t *testing.T) {
-	const page = "../../docs/operate/upgrading.md"
+	const page = "../../docs/operate/operations.md#upgrade"
 	commands, shown := testenv.CodeBlocks(t, page, "sh", 3), testenv.CodeBlocks(t, page, "text", 3)
 	s, dir := start(t, released), t.TempDir()
 	var pairs []string

@@ -22,7 +22,7 @@ const job = `cd "$1"; exec 9>lock; flock -n 9 || echo overlap >>terms; echo $0 $
 
 // Voters of veche elect roll from a release to this tree and back, one at a time. In each mix of
 // programs every voter becomes the master. No two jobs overlap, and the tokens rise.
-// They have no client ports, so the upgrade is checked at the peer ports, as docs/operate/upgrading.md says.
+// They have no client ports, so the upgrade is checked at the peer ports, as docs/operate/operations.md says.
 func TestRolling_Voters(t *testing.T) {
 	t.Parallel()
 	e := newElection(t, released, 0)

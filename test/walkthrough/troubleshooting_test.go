@@ -20,8 +20,8 @@ func named(command string, n *testbed.Member) string {
 // page, and follow its steps.
 func TestTroubleshooting_AsDocumented(t *testing.T) {
 	t.Parallel()
-	tls := blocks(t, "operate/tls.md", 7)
-	page, shown := blocks(t, "operate/troubleshooting.md", 11), outputs(t, "operate/troubleshooting.md", 11)
+	tls := blocks(t, starting, 3)
+	page, shown := blocks(t, symptoms, 10), outputs(t, symptoms, 9)
 	m := newMachines(t)
 	m.run(m.operator, tls[0])
 	for _, n := range m.founders {
@@ -76,7 +76,7 @@ func TestTroubleshooting_AsDocumented(t *testing.T) {
 // without n3, which it records, and then follows the page's steps.
 func TestTroubleshooting_FounderWithAnotherList(t *testing.T) {
 	t.Parallel()
-	tls, page := blocks(t, "operate/tls.md", 7), blocks(t, "operate/troubleshooting.md", 11)
+	tls, page := blocks(t, starting, 3), blocks(t, symptoms, 10)
 	m := newMachines(t)
 	m.run(m.operator, tls[0])
 	m.n2.Env = append(m.n2.Env, "VECHE_DATA_DIR=data")
@@ -97,18 +97,19 @@ func TestTroubleshooting_FounderWithAnotherList(t *testing.T) {
 // three servers with two candidates. The token's file must hold nothing else, as Prometheus needs it.
 func TestMonitoring_AsDocumented(t *testing.T) {
 	t.Parallel()
-	page, shown := blocks(t, "operate/monitoring.md", 3), outputs(t, "operate/monitoring.md", 4)
+	page, shown := blocks(t, "operate/monitoring.md", 4), outputs(t, "operate/monitoring.md", 4)
+	elections, cluster, makeToken := page[0], page[2], page[3]
 	m, _ := threeServers(t)
-	m.awaitShown(m.operator, admin+page[0], shown[0])
+	m.awaitShown(m.operator, admin+cluster, shown[3])
 	for _, name := range []string{"a", "b"} {
 		n := m.Add(name)
 		n.Env = m.operator.Env
 		must(t, os.Symlink(m.home(m.operator), m.home(n)))
 		m.start(n, "veche elect job --ttl 60s --name "+name+first+" -- sleep 600")
-		m.await(admin+strings.TrimSpace(page[1])+" | grep ^job", " "+name)
+		m.await(admin+strings.TrimSpace(elections)+" | grep ^job", " "+name)
 	}
-	m.awaitShown(m.operator, admin+page[1], shown[1])
-	m.run(m.operator, page[2])
+	m.awaitShown(m.operator, admin+elections, shown[0])
+	m.run(m.operator, makeToken)
 	if token := m.run(m.operator, "cat prometheus.token"); len(strings.Fields(token)) != 1 {
 		t.Errorf("the file of the token has %q", token)
 	}

@@ -18,11 +18,15 @@ const (
 	status = admin + "veche status --endpoints 10.0.0.1:2379"
 	// first sends a command to the first server.
 	first = " --tls certs/admin --endpoints 10.0.0.1:2379"
+
+	starting    = "operate/operations.md#start-three-servers"
+	maintaining = "operate/operations.md#maintain-the-cluster"
+	symptoms    = "operate/troubleshooting.md#clusters"
 )
 
-// threeServers follows docs/operate/tls.md. It also returns the command of n3.
+// threeServers follows docs/operate/operations.md. It also returns the command of n3.
 func threeServers(t *testing.T) (*machines, string) {
-	tls, shown := blocks(t, "operate/tls.md", 7), outputs(t, "operate/tls.md", 3)
+	tls, shown := blocks(t, starting, 3), outputs(t, starting, 2)
 	m := newMachines(t)
 	m.shows(m.run(m.operator, tls[0]), shown[0])
 	var serve string
@@ -42,11 +46,11 @@ func (m *machines) expect(key, value string) {
 	}
 }
 
-// Goal: a reader of docs/operate/tls.md and docs/operate/operations.md gets three servers with TLS, adds a fourth
+// Goal: a reader of docs/operate/operations.md gets three servers with TLS, adds a fourth
 // and removes it. Method: run the pages' commands in order, each on its machine.
 func TestOperations_AsDocumented(t *testing.T) {
 	t.Parallel()
-	page, shown := blocks(t, "operate/operations.md", 7), outputs(t, "operate/operations.md", 4)
+	page, shown := blocks(t, maintaining, 7), outputs(t, maintaining, 3)
 	m, _ := threeServers(t)
 	m.shows(m.await(page[0], "3 of 3 members answer"), shown[0])
 
@@ -68,7 +72,7 @@ func TestOperations_AsDocumented(t *testing.T) {
 // Method: cause each loss in turn, run the page's commands, and read what was written before.
 func TestRecovery_AsDocumented(t *testing.T) {
 	t.Parallel()
-	page, shown := blocks(t, "operate/recovery.md", 10), outputs(t, "operate/recovery.md", 8)
+	page, shown := blocks(t, "operate/recovery.md", 11), outputs(t, "operate/recovery.md", 9)
 	backup, replace, join, dryRun, recovery, serve, restoreEach, restore := page[0]+page[1], page[2], page[3], page[4], page[5], page[6], page[7], page[8]
 	m, serveN3 := threeServers(t)
 	lose := func(n *testbed.Member) {

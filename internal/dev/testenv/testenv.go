@@ -160,7 +160,7 @@ func CodeBlocks(t testing.TB, page, language string, n int) []string {
 }
 
 // PageText returns the text of a Markdown file. If page ends in an anchor, such as #add-a-server, it returns only that
-// section with its subsections. The section's heading must have no punctuation but dots.
+// section with its subsections. The section's heading must have no punctuation but dots and hyphens.
 func PageText(t testing.TB, page string) string {
 	t.Helper()
 	file, anchor, _ := strings.Cut(page, "#")
