@@ -110,7 +110,7 @@ types-erlang: have-erlang
 .PHONY: reference picture model figures figure16 links
 ##! write docs/reference from the code
 reference: bin/test/veche
-	$(PREBUILT) $(TEST) -run '^TestReference_' ./cmd/veche ./internal/daemon/config ./test/manual -args -write-reference
+	$(PREBUILT) $(TEST) -p 1 -run '^TestReference_' ./cmd/veche ./internal/daemon/config ./test/manual -args -write-reference
 ## draw the pictures of the manual
 picture: bin/test/veche
 	go run ./internal/dev/figures -picture docs/teach/model.png

@@ -36,9 +36,8 @@ func documented(cmd *cobra.Command) (all []*cobra.Command) {
 // shared flags if it has all of them, with the same defaults and meanings.
 func TestReference_Commands(t *testing.T) {
 	var r manual.Reference
-	r.Printf("# Commands\n\n`veche help --all COMMAND` prints the same, " +
-		"and also describes the commands without a link.\n" +
-		"`veche completion SHELL` prints a script that completes commands, and `veche version` the version.\n")
+	r.Printf("`veche help --all COMMAND` prints the same text, and also covers the commands without a link.\n" +
+		"`veche completion SHELL` prints a script for shell completion, and `veche version` prints the version.\n")
 	all := commandIndex(&r, rootCommand())
 	named := func(name string) *cobra.Command {
 		return all[slices.IndexFunc(all, func(cmd *cobra.Command) bool { return cmd.Name() == name })]
@@ -54,13 +53,13 @@ func TestReference_Commands(t *testing.T) {
 		{"Flags for credentials", flagRows(put, "tls", "secret-file", "cacert", "cert", "key", "insecure-skip-tls-verify", "user", "password")},
 	}
 	for _, group := range groups {
-		r.Printf("\n## %s\n", group.heading)
+		r.Printf("\n### %s\n", group.heading)
 		flagTable(&r, group.rows)
 	}
 	for _, cmd := range all {
-		r.Printf("\n## %s\n\n```text\n%s\n\n%s\n```\n", cmd.CommandPath(), cmd.UseLine(), strings.TrimSpace(helpOf(cmd)))
+		r.Printf("\n### %s\n\n```text\n%s\n\n%s\n```\n", cmd.CommandPath(), cmd.UseLine(), strings.TrimSpace(helpOf(cmd)))
 		if cmd.Name() == "serve" || cmd.Name() == "found" || cmd.Name() == "etcd" {
-			r.Printf("\nIts flags are the [settings](settings.md).\n")
+			r.Printf("\nIts flags are the [server settings](#server-settings).\n")
 			continue
 		}
 		rows := flagRows(cmd)
@@ -87,7 +86,7 @@ func TestReference_Commands(t *testing.T) {
 		}
 		flagTable(&r, rows)
 	}
-	r.Check(t, "commands.md")
+	r.Check(t, "commands.md", "Commands")
 }
 
 // commandIndex adds a table of the commands in root's groups, and returns those that get a section. Tools for
@@ -138,7 +137,7 @@ func withoutSettings(r *manual.Reference, rows, settings []flagRow) (own []flagR
 			own = append(own, row)
 		}
 	}
-	r.Printf("\nIt also takes these [flags of a server](settings.md): %s.\n", manual.Code(names...))
+	r.Printf("\nIt also takes these [server settings](#server-settings): %s.\n", manual.Code(names...))
 	return own
 }
 

@@ -65,12 +65,12 @@ func TestReference_Limits(t *testing.T) {
 	for _, row := range otherLimits(t) {
 		other.Row(row[:]...)
 	}
-	CheckTables(t, "limits.md", &machine, &named, &other)
+	CheckTables(t, "metrics.md", "Limits", &machine, &named, &other)
 }
 
 // Goal: the numbers in the prose of the page on limits are those of the program.
 func TestLimits_ProseHasTheProgramsNumbers(t *testing.T) {
-	page := strings.Join(strings.Fields(Read(t, ReferenceDir+"/limits.md")), " ")
+	page := strings.Join(strings.Fields(Read(t, ReferenceDir+"/metrics.md")), " ")
 	seconds := func(dir, name string) float64 { return time.Duration(declared(t, dir, name)).Seconds() }
 	for _, phrase := range []string{
 		fmt.Sprintf("once in %g s", seconds("internal/service/listen", "refusalsEvery")),
@@ -86,7 +86,7 @@ func TestLimits_ProseHasTheProgramsNumbers(t *testing.T) {
 		fmt.Sprintf("nothing for %d s", capacity.HoldStallMillis/1000),
 	} {
 		if !strings.Contains(page, phrase) {
-			t.Errorf("limits.md does not say %q", phrase)
+			t.Errorf("metrics.md does not say %q", phrase)
 		}
 	}
 }
@@ -150,7 +150,8 @@ func namedLimits(t *testing.T) []namedLimit {
 	return []namedLimit{
 		{limit: listen.LimitConnections, value: fmt.Sprintf("%s; on the HTTP port up to %d, "+
 			"or a 32nd of the files if that is more", above, listen.HTTPConnsMax), setting: "`ulimit -n`"},
-		{limit: listen.LimitAddressShare, value: "a quarter of the connections or of their memory, when [a ZooKeeper client finds no room](../zookeeper/limits.md#connections-of-one-address)", effect: "a closed connection"},
+		{limit: listen.LimitAddressShare, effect: "a closed connection",
+			value: "a quarter of the connections or of their memory for one address, when a ZooKeeper client needs one"},
 		{limit: listen.LimitHandshakes, value: fmt.Sprintf("%v until the first bytes, less if very many connect at once", listen.HandshakeMax), effect: "a closed connection"},
 		{limit: listen.LimitStreams, value: above + "; readers of `/events` count too"},
 		{limit: listen.LimitWatchers, value: above},
@@ -178,9 +179,10 @@ func namedLimits(t *testing.T) []namedLimit {
 		{limit: listen.LimitTxnOps, value: fmt.Sprintf("%d in each list, at most %d", store.TxnOpsMax, store.LargeTxnOpsMax), setting: "`--max-txn-ops`"},
 		{limit: listen.LimitTxnCost, value: fmt.Sprintf("the size of the store and %s, of what is returned or compared; only %[1]s while a member runs an older release", size(store.TxnCostMax))},
 		{limit: listen.LimitLeaseTTL, value: fmt.Sprintf("%d s", store.LeaseTTLMax)},
-		{limit: listen.LimitQuota, value: "none; " + size(server.DefaultQuota) + " if the program is called etcd", setting: "`--quota-backend-bytes`"},
-		{limit: listen.LimitMemory, value: "the part of the store that [the least memory](../operate/sizing.md#the-three-limits) holds"},
-		{limit: listen.LimitDisk, value: "the store that [the disks of a majority](../operate/sizing.md#the-three-limits) hold"},
+		{limit: listen.LimitQuota, value: "none; " + size(server.DefaultQuota) + " in etcd mode",
+			setting: "`--quota-backend-bytes`"},
+		{limit: listen.LimitMemory, value: "see [Storage limits](../operate/operations.md#storage-limits)"},
+		{limit: listen.LimitDisk, value: "see [Storage limits](../operate/operations.md#storage-limits)"},
 		{limit: listen.LimitLog, value: fmt.Sprintf("at most a tenth of the memory and a 16th of the disk; "+
 			"a write waits for a snapshot until it times out, %v at most",
 			time.Duration(capacity.LogPatience)), setting: "`--max-log-bytes`"},
@@ -206,7 +208,8 @@ func otherLimits(t *testing.T) [][4]string {
 		{"Keys that one request deletes", "as many as the free memory allows, on a server whose store is above its memory limit", "an error with the memory needed; delete in parts", ""},
 		{"Open files of the process", fmt.Sprintf("at least %d", declared(t, "internal/daemon", "leastOpen")), "the server does not start", "`ulimit -n`"},
 		{"Password", fmt.Sprintf("%d bytes", declared(t, "internal/service/auth", "passwordBytesMax")), "an error, as in etcd", ""},
-		{"Members", fmt.Sprintf("%d at the founding; %d changes in one request", cli.MaxMembers, declared(t, "internal/service", "changesMax")), "an error", ""},
+		{"Members", fmt.Sprintf("%d at bootstrap; %d changes in one request",
+			cli.MaxMembers, declared(t, "internal/service", "changesMax")), "an error", ""},
 		{"Requests and streams of one gRPC connection", "more than the server admits", "they wait at the client; all requests in JSON count as one connection", "`--max-concurrent-streams`"},
 		{"Requests of one connection that offers both h2 and http/1.1, as proxies do", strconv.Itoa(listen.HTTP2StreamsMax), "the proxy opens another connection", ""},
 		{"Pings of a gRPC client", "one in " + etcdapi.PingMin.String() +

@@ -20,8 +20,8 @@ func TestPages_QuoteRealMessages(t *testing.T) {
 	}
 	eachString(t, inProgram, func(text string, _ ast.Expr, _ []ast.Node) { messages = append(messages, text) })
 	for _, name := range []string{
-		"docs/operate/troubleshooting.md", "docs/operate/recovery.md", "docs/reference/restores.md",
-		"docs/elect/kubernetes.md", "docs/etcd/users.md", "docs/elect/voters.md",
+		"docs/operate/troubleshooting.md", "docs/operate/recovery.md",
+		"docs/elect/kubernetes.md", "docs/elect/voters.md",
 	} {
 		found := 0
 		for _, line := range Parse(name, Read(t, name)).Prose {

@@ -47,8 +47,8 @@ func TestReference_Metrics(t *testing.T) {
 		}
 		return onlyListed.MatchString(name) && !sizeOfStore.MatchString(name)
 	})
-	CheckTables(t, "metrics.md",
-		metricsTable(service), namesTable(listed), metricsTable(steward), metricsTable(library), namesTable(shared))
+	CheckTables(t, "metrics.md", "Metrics",
+		metricsTable(steward), metricsTable(service), namesTable(listed), metricsTable(library), namesTable(shared))
 }
 
 // Goal: the shipped alerts can fire, and lead to help. Method: each metric and label in a rule must be that of

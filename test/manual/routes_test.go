@@ -18,30 +18,18 @@ import (
 	"veche/internal/sys/secure"
 )
 
-const routesIntro = `# Routes
-
-A server usually has three ports. The client port (2379) serves gRPC and HTTP, the HTTP port (2381) the
-dashboard and monitoring, and the peer port (2380) Raft's messages and what members ask each other.
-So the peer port also has the routes under /veche/v1.
-If clients have TLS, an HTTP port without it has only the probes, /metrics and /leader, open to all.
-The peer port of an [ephemeral candidate](witness.md#readiness) is also its client port,
-and has /deployz and a /readyz of its own without TLS.
-
-The rights are [the roles](../operate/tls.md#roles) of ` + "`--tls`" + `; [users](../etcd/users.md) have others.
-`
-
 // purposes describes each path of HTTP besides those of the JSON gateway.
 var purposes = map[string]string{
 	"/":        "The dashboard.",
 	"/built/":  "The compiled model.",
 	"/cluster": "The state of all members, as the dashboard reads it.",
 	"/events":  "A stream of this member's decisions and their reasons.",
-	"/health": "[The route for monitors](../operate/monitoring.md#health-routes). " +
+	"/health": "[The check for monitoring](../operate/monitoring.md#health-checks). " +
 		"With `?serializable=true` it fails only if `/livez` does.",
 	"/leader":                   "200 on a leader that a majority has confirmed, else 503: for load balancers. The body names the leader.",
 	"/livez":                    "200 unless a restart would help.",
 	"/livez/serializable_read":  "The one check of `/livez`: this member has not halted, and its state machine needs no restart.",
-	"/metrics":                  "[Metrics](metrics.md) for Prometheus.",
+	"/metrics":                  "[Metrics](#metrics) for Prometheus.",
 	"/model":                    "The model.",
 	"/model/":                   "Redirects to `/model`.",
 	"/readyz":                   "200 if the five checks below pass; `?exclude=NAME` omits one.",
@@ -83,16 +71,12 @@ var changing = map[string]struct{ request, what string }{
 // Goal: the reference has every route with its port, method and right. Method: send a real server
 // a request of each role for each path that its source names and each method of etcd's API.
 func TestReference_Routes(t *testing.T) {
-	var r Reference
+	var plain, methods Reference
 	visitSite(t, func(s *site) {
-		r.Printf("%s\n## HTTP\n", routesIntro)
-		s.httpTable(&r)
-		r.Printf("\n## gRPC and JSON\n\nThese are on the client port. A method's path takes the same request as JSON, by POST or over a\n" +
-			"WebSocket, and needs the same right.\n" +
-			"Once there are users or ZooKeeper's nodes, `Snapshot` needs the role operator.\n")
-		s.grpcTable(&r)
+		s.httpTable(&plain)
+		s.grpcTable(&methods)
 	})
-	r.Check(t, "routes.md")
+	CheckTables(t, "metrics.md", "Routes", &plain, &methods)
 }
 
 // leastRole returns the first role that is not refused.
@@ -114,7 +98,7 @@ func (s *site) httpTable(r *Reference) {
 			paths[m[1]] = true
 		}
 	})
-	r.Table("Method", "Path", "Port", "Right", "Purpose")
+	r.Table("Method", "Path", "Port", "Role", "Purpose")
 	undescribed := maps.Clone(purposes)
 	for _, path := range slices.Sorted(maps.Keys(paths)) {
 		for _, method := range []string{"GET", "POST"} {
@@ -142,7 +126,7 @@ func (s *site) httpTable(r *Reference) {
 var gatewayPath = regexp.MustCompile(`"(/v3/[a-z/_-]+)"`)
 
 func (s *site) grpcTable(r *Reference) {
-	r.Table("Method", "Path", "Right")
+	r.Table("Method", "Path", "Role")
 	var missing []string
 	for _, name := range []protoreflect.FullName{"etcdserverpb.KV", "etcdserverpb.Watch", "etcdserverpb.Lease", "v3lockpb.Lock",
 		"v3electionpb.Election", "etcdserverpb.Cluster", "etcdserverpb.Maintenance", "etcdserverpb.Auth", "grpc.health.v1.Health"} {
@@ -172,5 +156,7 @@ func (s *site) grpcTable(r *Reference) {
 			r.Row(Code(methodName(m)), Code(paths...), right)
 		}
 	}
-	r.Printf("\nThese methods answer `Unimplemented`: %s.\n", Code(missing...))
+	for _, name := range missing {
+		r.Row(Code(name), "", "not implemented")
+	}
 }
