@@ -14,11 +14,11 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// Goal: the talk can be given as docs/teach/talk.md says. Method: in presenter mode, append each of its scenes to the
+// Goal: the talk can be given as docs/teach/model.md says. Method: in presenter mode, append each of its scenes to the
 // address that the page has rewritten, and step to the end.
 func TestTalk_AsDocumented(t *testing.T) {
 	testenv.Parallel(t)
-	page, err := os.ReadFile("../../docs/teach/talk.md")
+	page, err := os.ReadFile("../../docs/teach/model.md")
 	testenv.Check(t, err)
 	b, origin := openModel(t, "#s=cluster-start")
 	b.size(1280, 720)

@@ -15,7 +15,7 @@ import (
 	"veche/internal/local/cluster"
 )
 
-// demo plays the situations of docs/teach/talk.md with five Erlang nodes.
+// demo plays the situations of docs/teach/model.md with five Erlang nodes.
 type demo struct {
 	*field
 	step  bool

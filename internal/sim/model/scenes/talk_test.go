@@ -12,7 +12,7 @@ import (
 // Goal: a talk can be given by its outline. Method: every scene that it opens is
 // there, and the six of the mission are opened.
 func TestScenes_TalkOpensScenesThatExist(t *testing.T) {
-	for _, page := range []string{"talk.md", "talk.ru.md"} {
+	for _, page := range []string{"model.md", "talk.ru.md"} {
 		t.Run(page, func(t *testing.T) { checkTalk(t, "../../../../docs/teach/"+page) })
 	}
 }
