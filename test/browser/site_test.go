@@ -31,7 +31,8 @@ func TestSite_SearchFindsTheAnswer(t *testing.T) {
 	b, site := open(t), serveSite(t)
 	for question, page := range map[string]string{
 		"replace a dead machine": "recovery.html", "add a server": "operations.html", "restore a backup": "recovery.html",
-		"lost quorum": "recovery.html", "rotate certificates": "tls.html",
+		"lost quorum": "recovery.html", "rotate certificates": "security.html",
+		"job hangs": "troubleshooting.html", "migrate from zookeeper": "migrating.html",
 	} {
 		b.visit(site + "/?search=" + strings.ReplaceAll(question, " ", "%20"))
 		const first = `document.querySelector("#mdbook-searchresults a")`

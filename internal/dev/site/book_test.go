@@ -28,7 +28,7 @@ func TestGather_FollowsLinks(t *testing.T) {
 		"files/units.md":            "# `units`\n\n## `one`\n\n`````text\n1\n`````\n",
 		"a.png":                     "](units)",
 		"SUMMARY.md": "# Summary\n\n- [Top](README.md)\n- [Index](docs/README.md)\n\n" +
-			"# Erlang and Elixir\n\n- [Example](examples/erlang/README.md)\n\n" +
+			"# Leader election\n\n- [Example](examples/erlang/README.md)\n\n" +
 			"# Source files\n\n- [`units/one`](files/units/one.md)\n- [`units`](files/units.md)\n",
 	}
 	if got, err := gather(tree); err != nil || !maps.Equal(got, want) {

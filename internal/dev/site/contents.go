@@ -12,16 +12,11 @@ var parts = []struct {
 	prefixes []string
 }{
 	{"Start", []string{"docs/start/"}},
-	{"Elect a master", []string{"docs/elect/", "examples/"}},
-	{"Erlang and Elixir", []string{"clients/erlang/", "examples/erlang/"}},
-	{"Python", []string{"clients/python/"}},
-	{"Go library", []string{"docs/library/"}},
-	{"etcd", []string{"docs/etcd/"}},
-	{"ZooKeeper", []string{"docs/zookeeper/"}},
-	{"Operate", []string{"docs/operate/", "deploy/", "SECURITY.md"}},
-	{"Teach", []string{"docs/teach/"}},
-	{"Reference", []string{"docs/reference/"}},
-	{"Design", []string{"docs/design/", "ARCHITECTURE.md", "CONTRIBUTING.md"}},
+	{"Leader election", []string{"docs/elect/", "clients/", "examples/"}},
+	{"Library and server", []string{"docs/library/", "docs/etcd/", "docs/zookeeper/", "docs/operate/migrating.md"}},
+	{"Operations", []string{"docs/operate/", "SECURITY.md"}},
+	{"Reference", []string{"docs/reference/", "docs/teach/", "CHANGELOG.md"}},
+	{"Contributing", []string{"ARCHITECTURE.md", "CONTRIBUTING.md"}},
 	{"Source files", []string{sources}},
 }
 
