@@ -41,8 +41,9 @@ func TestPages_OnlyTheChangelogNamesReleases(t *testing.T) {
 func TestSources_NameRealPages(t *testing.T) {
 	named, found := regexp.MustCompile(`^[\w/.-]+\.md(#[\w-]+)?`), 0
 	for _, file := range Files(t, "") {
-		if path.Dir(file) == "test/manual" || strings.HasPrefix(file, "internal/dev/site/") { // their tests make pages up
-			continue
+		if path.Dir(file) == "test/manual" || strings.HasPrefix(file, "internal/dev/site/") ||
+			file == "internal/dev/release/release_test.go" {
+			continue // these tests make pages up
 		}
 		if !slices.Contains([]string{".go", ".erl", ".escript", ".py", ".yaml", ".mk"}, path.Ext(file)) {
 			continue

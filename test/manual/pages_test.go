@@ -136,7 +136,10 @@ func makeTargets(t *testing.T, name string) (targets []string) {
 // brokenTargets returns the lines and names of the targets that a page has and make has not.
 func brokenTargets(p *Page, targets []string) (broken []string) {
 	for _, call := range p.Calls("make") {
-		for _, arg := range call.Args {
+		for k, arg := range call.Args {
+			if k > 0 && call.Args[k-1] == "-C" {
+				continue // a directory
+			}
 			if target.MatchString(arg) && !slices.Contains(targets, arg) {
 				broken = append(broken, fmt.Sprintf("%d: %s", call.Line, arg))
 			}
