@@ -82,7 +82,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Puts will soon be refused."
-          description: "veche status names the limit. Raise it, or free space. See docs/operate/troubleshooting.md#the-store-is-full."
+          description: "veche status names the limit. Raise it, or free space. See docs/operate/troubleshooting.md#the-store-or-the-disk-is-full."
 
       - alert: VecheMemberLacksRoom
         expr: max without (instance) (veche_member_lacks_room == 1)

@@ -33,6 +33,7 @@ func TestSite_SearchFindsTheAnswer(t *testing.T) {
 		"replace a dead machine": "recovery.html", "add a server": "operations.html", "restore a backup": "recovery.html",
 		"lost quorum": "recovery.html", "rotate certificates": "security.html",
 		"job hangs": "troubleshooting.html", "migrate from zookeeper": "migrating.html",
+		"manual failover": "troubleshooting.html", "disk full": "troubleshooting.html",
 	} {
 		b.visit(site + "/?search=" + strings.ReplaceAll(question, " ", "%20"))
 		const first = `document.querySelector("#mdbook-searchresults a")`

@@ -21,7 +21,7 @@ const (
 
 	starting    = "operate/operations.md#start-three-servers"
 	maintaining = "operate/operations.md#maintain-the-cluster"
-	symptoms    = "operate/troubleshooting.md#clusters"
+	symptoms    = "operate/troubleshooting.md#cluster-problems"
 )
 
 // threeServers follows docs/operate/operations.md. It also returns the command of n3.
