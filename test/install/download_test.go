@@ -63,7 +63,7 @@ func testDownload(t *testing.T, s *standIn, tagged place, out string) {
 		"a proxy for a mirror":   {hex, append(from("good"), "http_proxy="+dead), false, true, "the proxy in http_proxy"},
 		"an exempt host":         {hex, with("https_proxy="+dead, "no_proxy=a.test, localhost"), true, false, s.URL},
 		"a host that ends alike": {hex, with("ALL_PROXY="+dead, "NO_PROXY=host"), false, true, "the proxy in ALL_PROXY"},
-		"a changed program":      {changed + "/clients/erlang/veche", nil, false, true, "because Go is not on the path"},
+		"a changed program":      {changed + "/clients/erlang/veche", nil, false, true, "Go is not on the path"},
 	} {
 		t.Run(title, func(t *testing.T) {
 			t.Parallel()

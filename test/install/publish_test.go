@@ -47,7 +47,7 @@ func TestPublish(t *testing.T) {
 	}
 	has(t, second.refused(t, "publish-hex", "HEX_API_KEY=wrong"), "error: 401", "may have expired")
 	jobs := []string{"publish-release", "publish-image", "publish-hex"}
-	second.make(t, jobs...)
+	contains(t, second.make(t, jobs...), "release not found") // which it has outlasted
 	has(t, second.make(t, jobs...), "is published already", "Hex has v0.1.0 already")
 	equal(t, "the tag after the second run", origin.run(t, "git", "rev-parse", version), tag)
 	equal(t, "changes in the checkout", second.run(t, "git", "status", "--porcelain"), "")
@@ -56,7 +56,8 @@ func TestPublish(t *testing.T) {
 	tagged := place{t.TempDir(), source.env}
 	tagged.run(t, "git", "-c", "advice.detachedHead=false", "clone", "--quiet", "--branch", version, origin.dir, ".")
 	// The tool that replaces the placeholder keeps it.
-	found, _ := tagged.try(t, "grep", "-rlE", "(HOST|REGISTRY)/veche", "--exclude-dir=release", ".", second.out()+"/site")
+	found, _ := tagged.try(t, "grep", "-rlE", "(HOST|REGISTRY)/veche", "--exclude-dir=release",
+		".", second.out()+"/site")
 	equal(t, "the files with a placeholder for the repository", found, "")
 	tagged.run(t, "go", "test", "-vet=off", "-short", "./test/manual", "./test/tree", "./internal/dev/release")
 	contains(t, read(t, second.out(), "site/docs/start/install.html"), s.URL+"/"+repository+".git")
@@ -65,7 +66,8 @@ func TestPublish(t *testing.T) {
 	blob := s.URL + "/" + repository + "/blob/v0.1.0/"
 	has(t, second.run(t, "sh", "-c", `tar -xOf "$0"/hex/* contents.tar.gz | tar -xzO README.md; tar -xOf "$0"/hex/* metadata.config
 		python3 -m zipfile -e "$0"/wheels/*x86_64.whl "$1"; cat "$1"/*/METADATA`, second.out(), t.TempDir()),
-		"]("+blob+"clients/erlang/elixir.md)", "]("+blob+"docs/start/install.md", "]("+blob+"docs/elect/postgres.md",
+		"]("+blob+"clients/erlang/elixir.md)", "]("+blob+"docs/start/install.md#from-source",
+		"]("+blob+"docs/elect/postgres.md",
 		`{<<"Source">>, <<"`+s.URL, "Project-URL: Source, "+s.URL,
 		`{<<"Manual">>, <<"`+blob+"docs/README.md", "Project-URL: Documentation, "+blob+"docs/README.md")
 	s.locked(func() { has(t, s.notes, "]("+blob+"docs/start/install.md)", "\n### ") })
@@ -86,7 +88,8 @@ func TestPublish_OnlyTheHighestVersionIsTheLatest(t *testing.T) {
 		mkdir deploy; touch deploy/go-version; echo 'tagged-files: ; mkdir "$(OUT)/site"' >Makefile
 		git commit --quiet --allow-empty -m main; git add .; git commit --quiet -m release`)
 	for _, c := range []struct{ version, latest string }{
-		{"v0.1.0-rc.1", "false"}, {"v0.1.0", "true"}, {"v0.10.0", "true"}, {"v0.9.1", "false"}, {"v1.0.0-rc.1", "false"},
+		{"v0.1.0-rc.1", "false"}, {"v0.1.0", "true"}, {"v0.10.0", "true"},
+		{"v0.9.1", "false"}, {"v1.0.0-rc.1", "false"},
 	} {
 		repo.run(t, "git", "tag", c.version)
 		repo.run(t, "make", "-f", rules, "publish-files", "VERSION="+c.version)
