@@ -10,7 +10,6 @@ import (
 	"testing"
 
 	"veche/internal/dev/testbed"
-	"veche/internal/dev/testenv"
 )
 
 const (
@@ -19,11 +18,15 @@ const (
 	status = admin + "veche status --endpoints 10.0.0.1:2379"
 	// first sends a command to the first server.
 	first = " --tls certs/admin --endpoints 10.0.0.1:2379"
+
+	starting    = "operate/operations.md#start-three-servers"
+	maintaining = "operate/operations.md#maintain-the-cluster"
+	symptoms    = "operate/troubleshooting.md#cluster-problems"
 )
 
-// threeServers follows docs/operate/tls.md. It also returns the command of n3.
+// threeServers follows docs/operate/operations.md. It also returns the command of n3.
 func threeServers(t *testing.T) (*machines, string) {
-	tls, shown := blocks(t, "operate/tls.md", 7), outputs(t, "operate/tls.md", 3)
+	tls, shown := blocks(t, starting, 3), outputs(t, starting, 2)
 	m := newMachines(t)
 	m.shows(m.run(m.operator, tls[0]), shown[0])
 	var serve string
@@ -43,11 +46,11 @@ func (m *machines) expect(key, value string) {
 	}
 }
 
-// Goal: a reader of docs/operate/tls.md and docs/operate/operations.md gets three servers with TLS, adds a fourth
+// Goal: a reader of docs/operate/operations.md gets three servers with TLS, adds a fourth
 // and removes it. Method: run the pages' commands in order, each on its machine.
 func TestOperations_AsDocumented(t *testing.T) {
 	t.Parallel()
-	page, shown := blocks(t, "operate/operations.md", 7), outputs(t, "operate/operations.md", 4)
+	page, shown := blocks(t, maintaining, 7), outputs(t, maintaining, 3)
 	m, _ := threeServers(t)
 	m.shows(m.await(page[0], "3 of 3 members answer"), shown[0])
 
@@ -69,7 +72,7 @@ func TestOperations_AsDocumented(t *testing.T) {
 // Method: cause each loss in turn, run the page's commands, and read what was written before.
 func TestRecovery_AsDocumented(t *testing.T) {
 	t.Parallel()
-	page, shown := blocks(t, "operate/recovery.md", 10), outputs(t, "operate/recovery.md", 8)
+	page, shown := blocks(t, "operate/recovery.md", 11), outputs(t, "operate/recovery.md", 9)
 	backup, replace, join, dryRun, recovery, serve, restoreEach, restore := page[0]+page[1], page[2], page[3], page[4], page[5], page[6], page[7], page[8]
 	m, serveN3 := threeServers(t)
 	lose := func(n *testbed.Member) {
@@ -116,13 +119,13 @@ func TestRecovery_AsDocumented(t *testing.T) {
 	m.await(status, "2 of 2 members answer")
 }
 
-// Goal: the README's commands run a program on one of three machines, and on another one after
+// Goal: the commands of docs/elect/voters.md run a program on one of three machines, and on another one after
 // that has failed. Method: the program appends its machine and its token to a shared file.
 func TestElect_AsDocumented(t *testing.T) {
 	t.Parallel()
-	readme := testenv.CodeBlocks(t, "../../README.md", "sh", 10)
+	page := blocks(t, "elect/voters.md#certificates-instead-of-a-secret", 2)
 	m := newMachines(t)
-	m.run(m.operator, readme[6])
+	m.run(m.operator, page[0])
 	for k, name := range []string{"a", "b", "c"} {
 		n := m.founders[k]
 		n.Env = m.operator.Env // without the settings of servers
@@ -130,7 +133,7 @@ func TestElect_AsDocumented(t *testing.T) {
 		program := fmt.Sprintf("#!/bin/sh\necho machine %d $VECHE_TOKEN >>../terms\nexec sleep 600\n", k)
 		must(t, os.WriteFile(filepath.Join(m.home(n), "scheduler.txt"), []byte(program), 0o600))
 		m.run(n, "install scheduler.txt scheduler") // a file that this process has open cannot be run
-		m.start(n, strings.NewReplacer("certs/a", "certs/"+name, "~/", "").Replace(readme[7]))
+		m.start(n, strings.NewReplacer("certs/a", "certs/"+name, "~/", "").Replace(page[1]))
 	}
 	var master, token, next, nextToken int
 	_, err := fmt.Sscanf(m.await("cat ../terms", "\n"), "machine %d %d", &master, &token)
