@@ -103,7 +103,7 @@ func (r *trial) build(c check, own map[string]string) (string, error) {
 			return "", err
 		}
 	}
-	overlay, err := writeOverlay(dir, files)
+	overlay, err := writeOverlay(r.root, dir, files)
 	if err != nil {
 		return "", err
 	}
@@ -166,9 +166,13 @@ func (r *trial) dropOtherTests(c check, files map[string]string) error {
 }
 
 // writeOverlay writes files to dir, and returns the argument of go build -overlay.
-func writeOverlay(dir string, files map[string]string) (string, error) {
+func writeOverlay(root, dir string, files map[string]string) (string, error) {
 	replace := map[string]string{}
 	for name, text := range files {
+		name, err := filepath.Abs(filepath.Join(root, name))
+		if err != nil {
+			return "", err
+		}
 		replace[name] = filepath.Join(dir, strconv.Itoa(len(replace)))
 		if err := os.WriteFile(replace[name], []byte(text), 0o600); err != nil {
 			return "", err
@@ -188,6 +192,10 @@ func (r *trial) run(c check, path, mutant string) (failure string, err error) {
 	program := command{path: path, dir: r.root, env: []string{switchVariable + "=" + mutant}}
 	if strings.HasPrefix(c.program, "internal/sim") || c.layer == Story {
 		program.env = append(program.env, "GOGC=400") // as in make test: their heaps are small
+	}
+	if c.program == "test/elect" { // its tests build the program, which must have the same files
+		overlay := filepath.Join(filepath.Dir(path), "overlay.json")
+		program.env = append(program.env, "VECHE_PROGRAMS=", "GOFLAGS="+os.Getenv("GOFLAGS")+" '-overlay="+overlay+"'")
 	}
 	switch c.layer {
 	case Unit:
