@@ -23,4 +23,8 @@
 // Status, LeaderChanges and Handler show how the cluster is doing, to the program and over HTTP.
 //
 // Package vechetest runs several members in one test, in virtual time.
+//
+// On Linux a member occupies two threads for its life lanes. They have no standard error, so a crash report that Go
+// prints from one of them is lost. A member installs no signal handlers, and child processes inherit none of its
+// files.
 package veche

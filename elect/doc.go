@@ -13,7 +13,7 @@
 // [Steward.Close] before the program exits, so that the next master need not wait for the TTL.
 //
 // On Kubernetes without a database, set [Config.Witness] to a Lease object, and let the readiness probe call
-// [Steward.Deployed]; see docs/elect/platforms.md.
+// [Steward.Deployed]; see docs/elect/kubernetes.md.
 //
 // Unit tests set [Config.Local], wait with [Steward.AwaitMaster], and end a term with [Steward.Depose].
 //

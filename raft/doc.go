@@ -21,4 +21,34 @@
 // "The paper" is Ongaro and Ousterhout, In Search of an Understandable Consensus
 // Algorithm (extended version, 2014); "the thesis" is Ongaro's Consensus: Bridging
 // Theory and Practice (2014).
+//
+// # Reasons
+//
+// The core is one function, Step, which takes the time as an argument. So the simulator runs the same code as a
+// server. The core holds back each message until the state that it relies on is on disk, so a caller cannot send it
+// too early (durable.go).
+//
+// PreVote and CheckQuorum are always on. Without PreVote, an isolated server would keep raising the Raft term. Without
+// CheckQuorum, a leader that can send but not receive would stay leader forever. Links that work in only one direction
+// can still leave no server electable.
+//
+// Closed connections start an election without a timeout, because a dying process closes its sockets. With leader
+// leases, as in the library, the death must be proven. One follower campaigns first, which avoids split votes
+// (heir.go). A fail-over then takes four round trips and two syncs, and veche bench failover times each step. A forged
+// TCP reset can cause a needless election, but cannot break the log.
+//
+// The election timeout follows measured delays (delay.go). For some seconds after a delay, a silent leader is
+// therefore replaced later than usual.
+//
+// Real-time priority applies to the whole process, since in Go a goroutine is often woken by another thread. The
+// operator must turn it on, even for root, because under overload it stalls other programs.
+//
+// A member whose disk may have forgotten something does not count towards a majority until a leader has repaired it
+// (admission.go). Its vote counts only in an election on which all members agree. So three servers stop serving if one
+// is damaged and another is dead. One case cannot be detected while the other members are down: an old copy of a
+// directory, from a time when its server was the only voter.
+//
+// The feature floor rises when a new feature is first used, not when the last member is upgraded (floor.go). So an
+// upgrade needs no finalizing step, and the way back stays open. The cost is that one client request can close that
+// way.
 package raft

@@ -1,4 +1,4 @@
-# The long searches; see docs/design/testing.md. The Makefile includes this file.
+# The long searches; see CONTRIBUTING.md. The Makefile includes this file.
 
 # The size of make test-long: simulator seeds, time for each fuzz target, changes of leader, simulated
 # terms with the model, on Raft and in deploys, leases, cases for each property, requests that are compared with etcd, length of the soak, faults for

@@ -1,4 +1,4 @@
-# The suites that .ci/run adds to make test; see docs/design/testing.md. The Makefile includes this file.
+# The suites that .ci/run adds to make test; see CONTRIBUTING.md. The Makefile includes this file.
 
 .PHONY: bin/test/veche bin/test/veche-race bin/test/veche-arm64 bin/test/etcd bin/test/etcdctl bin/test/etcdutl
 # The programs that tests start. go build leaves a file alone that is up to date.

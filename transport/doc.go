@@ -64,4 +64,34 @@
 // Start reading with transport.go (the types), lane.go and prompt.go (sending), accept.go (receiving),
 // presence.go and life.go (PeerUp, PeerDown and PeerDied), addresses.go, copies.go,
 // names.go, admit.go, requests.go and log_limit.go (special cases), then hello.go and frame.go (the format).
+//
+// # Reasons
+//
+// Votes and heartbeats, entries and snapshots have separate connections, so a heartbeat never queues behind data. The
+// cost is that the connection for entries falls idle, after which TCP starts slowly again. Between distant members,
+// the first large write after a pause then takes a few more round trips. On Linux, sysctl
+// net.ipv4.tcp_slow_start_after_idle=0 avoids that.
+//
+// A linearizable read takes as few messages as a majority needs (raft/read_round.go). Reads that arrive during a round
+// share the next one. If every majority has a member with a round trip of 5 ms or more, they begin their own round
+// instead. That costs messages, and saves up to a round trip.
+//
+// Waking a thread costs more than handling a small message. So the goroutine that has read a message also processes
+// it, and writes the reply (host/host_turn.go, prompt.go).
+//
+// A leader sends new entries without waiting for the commit of earlier ones. Waiting would make larger batches, and
+// save CPU time under load. But it would add half a round trip to the average write.
+//
+// Large entries are sent again only once they are known to be lost (raft/resend.go). A real loss therefore costs one
+// more round trip.
+//
+// A crash is noticed without a timeout. On Linux, each server has idle connections, called *life lanes*, which the
+// kernel closes first when the process dies (life.go). Their end proves a death only if no proxy is in between, which
+// the servers find out for each connection (internal/sys/network). There is no flag to declare that a path has no
+// proxy, since it would become wrong when the network changes.
+//
+// A stalled connection gets a second one. TCP doubles its pauses, so a loss of packets for 0.9 s silences a connection
+// for 1.6 s. That would end a master's term at the default TTL. So members (stall.go) and stewards
+// (internal/elect/etcdclient/stall.go) dial again when Linux reports such a pause. On other systems they wait for TCP,
+// as they do if the packets are lost beyond a proxy.
 package transport

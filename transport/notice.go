@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"veche/internal/sys/network"
-	"veche/internal/sys/secure"
 	"veche/raft"
 )
 
@@ -22,7 +21,7 @@ const laneNotice Lane = 129
 
 // ReadNotice returns the notice of the node at addr: see Config.Notice and ServeNotice. If the keys
 // have roles, the node must have the certificate of the member with that name. from is the reader.
-func ReadNotice(ctx context.Context, keys *secure.Keys, from raft.NodeID, addr, name string) ([]byte, error) {
+func ReadNotice(ctx context.Context, keys *Keys, from raft.NodeID, addr, name string) ([]byte, error) {
 	conn, err := keys.URLDialer(network.Dial)(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
@@ -52,7 +51,7 @@ func ReadNotice(ctx context.Context, keys *secure.Keys, from raft.NodeID, addr, 
 
 // ServeNotice answers ReadNotice for a node that has no Transport yet, and closes all other
 // connections. It returns when ctx has ended, and closes l. notice is called from several goroutines.
-func ServeNotice(ctx context.Context, l net.Listener, keys *secure.Keys, notice func() []byte) {
+func ServeNotice(ctx context.Context, l net.Listener, keys *Keys, notice func() []byte) {
 	var readers sync.WaitGroup
 	defer readers.Wait()
 	context.AfterFunc(ctx, func() { l.Close() })
@@ -80,7 +79,7 @@ func ServeNotice(ctx context.Context, l net.Listener, keys *secure.Keys, notice 
 }
 
 // sendNotice answers a hello that names laneNotice.
-func sendNotice(conn net.Conn, keys *secure.Keys, notice func() []byte) {
+func sendNotice(conn net.Conn, keys *Keys, notice func() []byte) {
 	if err := keys.VerifyMember(conn, ""); err != nil {
 		hangUp(conn, appendRefusal(nil, RefusedCertificate, err.Error()))
 		return

@@ -51,4 +51,8 @@
 // salvage.go for what is saved from damage; scrub.go and renew.go for damage while the log
 // is open, and place.go for deleted files; frame.go and snapshot.go for the
 // bytes; memfs.go and memfault.go for the disk of the simulator.
+//
+// After a power cut, the torn write at the end of the log is erased, since it was never acknowledged. If the disk
+// has also damaged the last synced batch, that batch can pass for a torn write, and only other members still have
+// it.
 package wal

@@ -42,7 +42,7 @@ func (s *statusSurvey) valueFacts() (out []string) {
 	}
 	if lost > 0 {
 		say("values are lost, since they are damaged on every member (%d); veche backup lists their keys. "+
-			"The directory of a removed member may have them; see docs/operate/damage.md. Otherwise put or delete the keys that veche get cannot read, and compact the history", lost)
+			"The directory of a removed member may have them; see docs/operate/recovery.md#disk-corruption. Otherwise put or delete the keys that veche get cannot read, and compact the history", lost)
 	}
 	return out
 }

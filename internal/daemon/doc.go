@@ -7,4 +7,19 @@
 // What it must never do: serve a data directory that belongs to another server.
 //
 // Where to start reading: start.go, then leave.go.
+//
+// # etcd's folder member
+//
+// A server that is called etcd keeps its data beside the folder member, and puts a plain file snap into it, at
+// which the real etcd fails. If etcd's runbook removes that folder, the next start deletes the old files or moves
+// them to set-aside, and joins. Such a server that would found a cluster alone might be a member that has lost its
+// disk. So it first listens for up to 3 s, and exits if an existing cluster connects, then or while it is the only
+// voter. --force-new-cluster is ignored after veche restore with a list of members.
+//
+// # Restored members
+//
+// A restored majority waits 2 s for the other members, and serves the newest of its files. If one of that first
+// majority is lost before another member has joined, a latecomer cannot join; the operator must start the lost
+// member, or recover a survivor. Servers and restores may delete the folder values, files that end in .tmp, and
+// files with Veche's own names in a data directory.
 package daemon

@@ -10,7 +10,7 @@
 //
 //	watch.go                   the connection to package watch
 //	lease.go renewal.go        leases, and how they are renewed
-//	expirer.go                  how the leader ends them
+//	expirer.go                 how the leader ends them
 //	claim.go election.go       the queues of locks and elections
 //	member_*.go                changes of the membership
 //	write.go room.go space*.go writes, and what package capacity needs to admit them
@@ -47,4 +47,45 @@
 // memory, and then read it again. But a backup needs one state from its first byte to its last, and so does a member
 // that catches up. Each therefore keeps garbage on the disk, which holds.go of package capacity limits. A member whose
 // transfer has ended fetches a newer snapshot, and only the values that it still lacks.
+//
+// # Leases, locks and transactions
+//
+// Client leases expire by a replicated clock, which the leader advances with a command in the log
+// (internal/state/store/ticker.go). So neither an election nor a suspended leader shortens a lease. The cost is that
+// the clock runs slow while commits are slow.
+//
+// The log records the lapse of a lease, not its renewals (internal/rules/leases). Each renewal after the first is a
+// linearizable read that tells the leader the lease's id. So a cluster whose clients only renew leases writes nothing,
+// and a stalled disk ends no lease. This has three costs:
+//
+//   - An election lengthens an abandoned lease by up to about half its TTL. At most two elections do so, whereas in
+//     etcd repeated elections can keep a lease alive.
+//   - A client that renews less often than twice per TTL causes at least three entries for each renewal.
+//   - A renewal needs a round trip to a majority. etcd answers from the leader's memory, which is cheaper, but a
+//     leader that is cut off could then renew a lease that its successor is ending.
+//
+// Renewals wait for each other only under strain. Each read costs a round, and with thousands of elections these
+// rounds take most of the CPU time. So for two seconds after a renewal has taken over 60 ms, a member begins only one
+// read every 20 ms. Between members that are so far apart, that is always the case.
+//
+// Locks and elections use etcd's layout of keys, so clients of all kinds share one queue. Each waiter watches only the
+// key before its own. When its turn comes, it confirms that with a majority before it succeeds.
+//
+// A transaction has a budget of bytes that it may read, which is checked before its first write. A limit on the size
+// of the request would not bound the work. A time limit would let replicas decide differently.
+//
+// # Memory
+//
+// Compaction hides old versions at once, and frees them gradually, so requests do not wait for it.
+//
+// A server has no memory for a second store. So it drops its own store when it installs a snapshot, and it ends a slow
+// backup if memory runs short.
+//
+// Connections borrow memory that the store does not use. They do so without waiting for the leader, so that a burst of
+// connections is not refused.
+//
+// Large transfers wait for their budget of memory, and are aborted only if they stall. The memory of an aborted
+// transfer goes to the newest waiter, since older waiters may have stalled too.
+//
+// One goroutine serves all watchers, and encodes each event once (watch).
 package service

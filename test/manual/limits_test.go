@@ -197,7 +197,7 @@ func otherLimits(t *testing.T) [][4]string {
 			", or 5s plus the upper end of `--election-timeout` if that is more, " +
 			"without its transfer and its wait for memory or a lock",
 			Code(etcdapi.ErrorText(service.ErrTimeout)), "`--election-timeout`"},
-		{"Wait of a new write for a leader", duration("internal/service", "leastPatience") +
+		{"Wait of a new write for a leader", duration("internal/service", "leastTimeout") +
 			" from when its loss is noticed, or three times the upper end of the current election timeout " +
 			"if that is more",
 			"`etcdserver: no leader`", "`--election-timeout`"},

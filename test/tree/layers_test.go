@@ -21,7 +21,7 @@ func readLayers(t *testing.T) (all layers) {
 		all = append(all, strings.Fields(strings.NewReplacer("`veche`", ".", "`", "", ",", "", "|", "").Replace(m[1])))
 	}
 	if len(all) != 11 {
-		t.Fatalf("ARCHITECTURE.md has the wings %q, want eleven", all)
+		t.Fatalf("ARCHITECTURE.md has the layers %q, want eleven", all)
 	}
 	return all
 }
@@ -47,7 +47,7 @@ func TestLayers_ImportOnlyDownwards(t *testing.T) {
 	for _, f := range sources(t) {
 		from := all.depth(f.dir)
 		if from < 0 && isWithin(f.dir, "internal") {
-			t.Errorf("%s is in no wing", f.path)
+			t.Errorf("%s is in no layer", f.path)
 		}
 		for _, im := range f.ast.Imports {
 			dir, ours := folderOf(strings.Trim(im.Path.Value, `"`))
@@ -56,7 +56,7 @@ func TestLayers_ImportOnlyDownwards(t *testing.T) {
 			}
 			importing[from] = true
 			if all.depth(dir) < from {
-				t.Errorf("%s imports %s, which is above the wing %s", f.path, im.Path.Value, all[from][0])
+				t.Errorf("%s imports %s, which is above the layer %s", f.path, im.Path.Value, all[from][0])
 			}
 			if isWithin(f.dir, "examples") && isWithin(dir, "internal") {
 				t.Errorf("%s imports %s, which a user's copy of it could not", f.path, im.Path.Value)
@@ -91,12 +91,12 @@ func TestLayers_HaveTheirMutants(t *testing.T) {
 	all, changed := readLayers(t), regexp.MustCompile(`(?m)^\+\+\+ b/(\S+)`)
 	sorted, _ := filepath.Glob("test/mutants/*/*.patch")
 	if stray, _ := filepath.Glob("test/mutants/*.patch"); len(stray) > 0 || len(sorted) == 0 {
-		t.Errorf("%d mutants are in the folder of a wing, and these are not: %q", len(sorted), stray)
+		t.Errorf("%d mutants are in the folder of a layer, and these are not: %q", len(sorted), stray)
 	}
 	for _, name := range sorted {
 		file := changed.FindStringSubmatch(read(t, name))[1]
 		if k := all.depth(path.Dir(file)); k >= 0 && path.Base(all[k][0]) != filepath.Base(filepath.Dir(name)) {
-			t.Errorf("%s changes %s, which is in the wing %s", name, file, all[k][0])
+			t.Errorf("%s changes %s, which is in the layer %s", name, file, all[k][0])
 		}
 	}
 }

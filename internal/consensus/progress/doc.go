@@ -32,4 +32,46 @@
 //
 // Start reading with verdict.go and rules.go. meter.go measures, and reports.go has the exchange.
 // return.go has rule 7, and reach.go rules 8 and 9.
+//
+// # Reasons
+//
+// A member can be alive and still do no work, for example when its disk hangs. These rules decide nothing about
+// safety. A wrong verdict can cost an election, or move clients.
+//
+// A member is judged by how long work has waited at it. Heartbeats say little, since they wait for neither the disk
+// nor the state machine. A lag in entries says little too: it is 0 when nothing can be committed, and large under a
+// healthy load.
+//
+// Each member measures itself, and tells all others. A leader cannot decide for all, since it may be the one that is
+// stuck.
+//
+// Clients and leadership move only to members that work four times as fast. With one fixed limit, disks near that
+// limit would take turns.
+//
+// A member in doubt asks all others to test their disks, since an idle member would look sound beside the first one
+// that happens to write. The test writes the mark at the end of the log again, so it needs no space.
+//
+// Large probes tell a broken link from a slow one. They use the connection for snapshots, because a lost packet stops
+// all that follows it on its connection.
+//
+// A hung disk does not send clients away at once. A follower applies what the others have committed without its own
+// disk, until 1,024 writes wait for it. Clients that know only this member would lose their leases for nothing.
+//
+// A leader with a hung disk stays unless a majority has working disks. Votes must be stored, so the election would not
+// end. Without a leader, no client lease could be renewed.
+//
+// A member that cannot serve tells its clients to connect anew. It sends HTTP/2's GOAWAY, since closing the connection
+// would leave writes with an unknown outcome. ZooKeeper has no such message, and its masters resign with their
+// connection. So a stuck member keeps that connection for a quarter of its timeout.
+//
+// A member ends only what its client repeats, or has asked it to end. A plain watch that is resumed may be lost to a
+// compaction or a login, so it stays. A member that lacks room ends even those, but only after 4 s, so that a short
+// pause closes no quiet watch.
+//
+// A restarted member does not hold back its greeting, as etcd does. The last survivor could then give no backup.
+//
+// A client that comes back waits for gRPC's greeting. etcd's Go client returns to every address, and gives up after
+// 100 refusals. While the greeting is held back, it uses its other addresses, or waits if it has none. The hold begins
+// at 250 ms, since a balancer may choose better next time, and grows to 15 s. It applies only to the next connection
+// from that client's address, so operators do not wait.
 package progress

@@ -36,4 +36,17 @@
 //
 // Start reading with loop.go (one turn), command.go and forward.go (a command until it is
 // committed), apply.go and duplicates.go (exactly once).
+//
+// # Applying entries
+//
+// Each write is applied once. The member that accepts a write stamps it with a sequence number, and sends it again to
+// each new leader. A replicated table drops repeats (duplicates.go).
+//
+// Replicas compare digests of their log and state four times a second, since Raft itself does not notice when they
+// diverge. A member that differs from a majority stops. The hash, XXH64, detects only accidents, and is part of the
+// data format.
+//
+// If applying an entry crashes the servers, a change of the configuration skips that entry (raft/skip.go).
+// Configurations are already committed, saved in snapshots and made one at a time. So all members skip the same
+// entries, without a further mechanism.
 package replica

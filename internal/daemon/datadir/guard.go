@@ -28,7 +28,7 @@ const (
 )
 
 const guardText = `Veche keeps its data in the directory above this one. This file makes etcd fail here,
-since it would start with an empty store. To go back to etcd, see docs/etcd/moving.md of Veche.
+since it would start with an empty store. To go back to etcd, see docs/operate/migrating.md#from-etcd of Veche.
 `
 
 // standIn reports whether a file of a data directory is one of those above, or has files that were set aside.

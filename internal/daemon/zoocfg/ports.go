@@ -161,6 +161,6 @@ func (a *advice) pemFile(store, files string) string {
 	if path != "" && !locked && (strings.EqualFold(format, "PEM") || format == "" && strings.HasSuffix(path, ".pem")) {
 		return a.find(path)
 	}
-	a.say(needed, "%s.location: convert that store into the PEM of %s, without a password; see docs/zookeeper/security.md", store, files)
+	a.say(needed, "%s.location: convert that store into the PEM of %s, without a password; see docs/zookeeper/clients.md#tls-and-sasl", store, files)
 	return ""
 }

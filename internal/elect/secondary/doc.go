@@ -7,4 +7,13 @@
 // It must never run a candidate without the port, nor use a cluster that package sharing has not accepted.
 //
 // Start reading with process.go. port.go listens, primary.go reads reports, and voters.go connects to the cluster.
+//
+// # Reasons
+//
+// The peer port decides which process runs the candidate. The kernel gives it to one process, and frees it however
+// that ends. So to the rules of founding, a change of that process is an ordinary restart. The cost is that the
+// cluster of a sole ephemeral voter ends with that process.
+//
+// The other processes find no cluster by themselves, since a second candidate at one address would confuse the
+// founders' count.
 package secondary

@@ -14,4 +14,15 @@
 //	the leader writes both records              forgets both
 //
 // Start reading with term.go and ledger.go. bound.go decides which terms are kept.
+//
+// # Reasons
+//
+// Each member derives the history from the log, and the leader writes it to ordinary keys later
+// (internal/rules/termhistory). A new command would end the way back to the last release. Stewards that wrote it
+// themselves would need a further request and further rights, and a full store could then refuse a release. The cost
+// is that clients can see those keys.
+//
+// A master says how long ago its job has ended, so its clock does not matter. But the request of a master that has
+// stalled may have waited in the socket of a frozen server. So if that one seems older than a second, it counts from
+// its sender's date. The cost is that a clock which is further behind overstates the gap after a stalled term.
 package termhistory

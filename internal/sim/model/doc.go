@@ -8,4 +8,26 @@
 //
 // Where to start reading: scene.go says what a scene is, session.go plays one.
 // The scenes are in internal/sim/model/scenes; internal/sim/model/wasm is what the browser loads.
+//
+// # Reasons
+//
+// A run is a scene, a seed and timed commands in the language of the stories. Tests check that it gives the same hash
+// natively, under wazero and in Chromium.
+//
+// Going back restores an image of the WebAssembly memory and replays from there (internal/service/page/web/run.js), so
+// the simulator needs no copying code.
+//
+// Raft's rules can be disabled only in a separate build, with the tag lab. Servers contain no such switch.
+//
+// The page is plain JavaScript and SVG, without a bundler. Its elements are focusable, and export as vector figures.
+//
+// The WebAssembly is a wasip1 module with a fake clock and no randomness, so the same file runs in go test. It is
+// compressed with gzip, which a page can unpack without help from its host.
+//
+// Recordings and side-by-side scenes reuse the player (internal/service/page/web/replay.js,
+// internal/service/page/web/multiples.js). Searches run in slices on the main thread, since a local HTML file cannot
+// start workers in every browser.
+//
+// Jobs in scenes imitate Lead (jobs.go), because the real one needs goroutines. When you change the rules of Lead,
+// change that file too.
 package model

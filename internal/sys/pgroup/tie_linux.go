@@ -20,6 +20,9 @@ func tieProgram(child *os.Process) (kill func(), err error) { return Tie(child.P
 // of the other end at the first close; the owner is the group, and the signal SIGKILL. The kernel
 // refers to the group itself, so a reused id is never hit. It closes the files of a process only
 // after it has freed its memory.
+//
+// Linux closes a thread's files in rising or falling order, so a tie on both sides of a life lane acts before that lane
+// proves a death. A tie misses process 1 of a PID namespace, and another user's process unless root has made the tie.
 func Tie(group int) (kill func(), err error) {
 	pair, err := TieFiles(group)
 	if err != nil {

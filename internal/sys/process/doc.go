@@ -8,4 +8,47 @@
 //
 // Start reading with family.go and gate.go, then guard_linux.go and death_linux.go. For what outlives
 // a steward, read enclosure.go and watchdog.go; for the programs of an application, programs.go and package pgroup.
+//
+// # Ending the processes of a term
+//
+// There are two problems: to find the processes, and to have a process left that kills them. veche elect has two
+// processes: the front, which the user starts, and its child, the steward, which runs the user's command. While either
+// lives, it becomes the parent of the command's orphans, and so solves both problems (family.go). If both die, the
+// kernel kills the command's process group. The next paragraphs are about processes that have left that group.
+//
+// A PID namespace is not the default, although it solves both problems. Inside it, echo $$ >pidfile writes an id that
+// names another process outside. An ordinary user also needs a user namespace, in which setuid programs fail.
+//
+// A running program is not traced. The kernel can kill all traced processes with their tracer, but setuid programs and
+// debuggers would stop working.
+//
+// A cgroup finds the processes where one may be created (cgroup_linux.go). One write kills them all, whoever owns them
+// and however fast they fork.
+//
+// Elsewhere a mark in ulimit -x finds them (mark_linux.go). Unlike a session, a variable or an open file, a limit
+// survives all that a daemon does to detach itself. It is no protection against a hostile job.
+//
+// A watchdog kills the processes if both the front and the steward are gone, because a cgroup kills nothing by itself
+// (watchdog.go). It is not the command's parent, so the command's exit and its signals take no detour.
+//
+// Python and Go hold a new program until the steward has marked it (internal/elect/steward/stdio_bind.go). A mark that
+// the package set alone would not do, since the steward might have finished its search just before. They do so only
+// for programs that are started through the term, because a thread or goroutine does not tell for which term it works.
+// Erlang's programs are found by a trace of open_port, which does not delay the caller. So the steward also marks the
+// session of such a program.
+//
+// Their other programs inherit a mark from the application (internal/elect/steward/stdio_offspring.go). It gets a
+// fresh one whenever it goes from no term to one, and the steward forgets that mark at the last release. These
+// programs are killed only if the application dies before. A release must spare them, since a lock often guards the
+// start of a daemon or a pool.
+//
+// A frozen job is killed like one that ignores its term (internal/elect/steward/stdio_overdue.go). It may have stopped
+// between its check and its act, and would act beside its successor when it wakes.
+//
+// The library's programs are tied to the threads that hold its life lanes (transport/life_files_linux.go). A tie among
+// the ordinary files would act only after Linux has freed the memory, when the next job already runs. There is room
+// for about 250 programs at once. With more, the next leader waits for the leader lease.
+//
+// A term is released when its processes have ended, or else after one TTL (internal/rules/election/term.go). Without
+// that limit, one process that is stuck in the kernel would leave the election without a master for good.
 package process

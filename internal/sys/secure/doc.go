@@ -21,4 +21,15 @@
 //
 // Where to start reading: identity.go, then keys.go; conn.go and dial.go have the connections,
 // files.go, files_verify.go and source.go etcd's kind of trust, and make.go makes certificates.
+//
+// # Reasons
+//
+// Certificates have members' names, not their ids, because certificates are made before the cluster is founded, and
+// outlive a recovery.
+//
+// A shared secret is turned into an authority, since Go's TLS has no pre-shared keys (internal/sys/secret).
+// HKDF-SHA256 derives the authority's Ed25519 key. The cluster's name is in the certificate, and not in the
+// derivation. That is no weaker, and it lets an error tell a wrong name from a wrong secret.
+//
+// TLS is required beyond loopback even in the library. Those who run a program may not know that it opens a port.
 package secure

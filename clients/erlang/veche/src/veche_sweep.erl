@@ -3,6 +3,26 @@
 %% exits or be spawned without a link, but it inherits its group leader.
 -module(veche_sweep).
 
+%% Erlang cannot list the processes of one group leader. So a sweep takes a pass over all processes of the node, and
+%% its cost grows with the node.
+%%
+%% Terms that end together share their passes (veche_census.erl). But a supervisor stops its children one at a time. On
+%% a node with 5,000 processes or more, a candidate therefore exits as soon as its child is down. Its term is still
+%% released only after the passes.
+%%
+%% Spawns are not tracked, although the cost would then follow the job alone. Tracking needs a trace, and each kind of
+%% trace has a fault:
+%%
+%%   - The flags procs and set_on_spawn on the job: before OTP 27, a process has only one tracer, so dbg could not
+%%     attach to a singleton.
+%%   - A meta trace of the functions that spawn: it slows every spawn of the node. A function that a later OTP adds
+%%     would let processes escape.
+%%   - A trace session: it needs OTP 27, so there would be two mechanisms to keep safe.
+%%
+%% A process that is killed inside a dirty NIF shows only in a count (veche_native.erl). The package waits for that
+%% count to fall, but misses a process that a link or the job's own supervisor has ended. To compare the count with all
+%% living processes would find that one too. But that comparison is not atomic, so it would halt healthy nodes.
+
 -export([kill/1, kill/2, await/1, cost/0]).
 
 %% A process that exits during a pass may have been a member, and have spawned another. On a busy

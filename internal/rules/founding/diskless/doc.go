@@ -20,4 +20,20 @@
 //
 // Start reading with node.go and source.go. Package internal/sim/deploys runs Nodes on real Raft, and package ephemeral runs
 // one on a machine.
+//
+// # Reasons
+//
+// Empty candidates that see only each other cannot tell a first start from a network split. So they need evidence from
+// outside, such as a witness.
+//
+// An ephemeral candidate never reuses its data. Its directory may or may not survive, and code that always starts
+// empty is easier to trust. The cost is that restarting a majority at once makes the cluster begin again.
+//
+// Candidates beyond the voters are clients, not learners. A learner would cost the leader a copy of each entry.
+//
+// An ephemeral candidate has one port, and sorts connections by their first bytes (internal/elect/ephemeral/route.go).
+// Kubernetes lists only the addresses of pods, so each further port would be one more setting that all must share.
+//
+// The last voter waits only for a candidate that it can see (leave.go). A listed address may be a container that
+// starts, or one that has ended. To tell them apart, candidates remember whom they have seen at each address.
 package diskless

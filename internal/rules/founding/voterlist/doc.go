@@ -40,4 +40,33 @@
 //
 // Start reading with node.go. outage.go has the facts for the advice to a person, and contact.go tells a drop from an
 // operator's removal. Package rejoin finds the seat of a node that joins, and successor keeps the tokens rising.
+//
+// # Reasons
+//
+//   - Voters that cannot know what is right wait for a person, since a wrong guess gives two masters or loses keys.
+//   - No list is stored. A stored one would outlive the canary that has brought it.
+//   - The rules need no feature level, since a dead voter would keep the level from ever rising. They use no new
+//     command, and any listed member proposes a change if the leader cannot.
+//   - An empty voter ignores Raft's messages until the rules have decided. Raft alone would found a cluster although
+//     another one dials the voter, and would stop at the first refusal.
+//   - The survivors of a dead cluster wait too. They keep their directories until its terms are over, so a restart of
+//     the founders cannot skip that wait.
+//   - A voter that leaves is demoted, and not removed. Its steward uses only its own voter, so its term goes on.
+//   - A raise of the tokens deletes no candidate. The voters stop renewing the older leases, so each steward ends its
+//     job before it gives up its key.
+//
+// # Empty directories and rollbacks
+//
+// A voter with an empty directory cannot tell a first start from a lost disk. The members of an earlier cluster would
+// still be dialing its address, so it listens before it founds one: for one TTL, but from 1 s to 3 s. On loopback that
+// is 1 s, and elsewhere 3 s for a voter that is alone on its list. A restored or recovered cluster was made on purpose,
+// so it ignores such a connection. Two lists are the same if they have the same names.
+//
+// A rollback can bring back the directories of an earlier cluster, whose tokens are smaller. A voter learns of the
+// larger tokens when it sets a directory of the later cluster aside, when it asks the other nodes at its start (each
+// has 300 ms to accept), or from the machine's file of tokens with Erlang's nodes. It then lets no candidate enter a
+// queue, waits for the later cluster's master by its own TTL, and raises the revision to the date, which discards the
+// history and the leases. If the later cluster still runs on a listed node, it joins that instead, or logs advice if
+// it holds stored keys. Erlang applications with the same cookie, user and machine share the file of tokens, so
+// another application's token can cause that wait at a start, but ends no term.
 package voterlist
