@@ -74,6 +74,8 @@ vet:
 	for m in $(MODULES); do go vet -C $$m ./... || exit; done
 # Only the lines that have changed since this commit must fit into 120 columns.
 LINE_LENGTHS = golangci-lint run --build-tags $(TAGS) --enable-only lll --new-from-rev a33fcf9c
+# The linter exempts the lines of old files, so git must recognize those files wherever they have moved.
+lint: export GIT_CONFIG_PARAMETERS = 'diff.renameLimit=0'
 ##! run the linters of Go, Python, Erlang and the workflows
 lint: lint-erlang
 	actionlint .github/workflows/*.yml
