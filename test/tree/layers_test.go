@@ -74,6 +74,7 @@ func TestLayers_KeepTheirBans(t *testing.T) {
 	for packages, banned := range map[string]string{
 		"./raft ./internal/sys/pgroup ./internal/local/loopback": ".",
 		". ./vechetest ./internal/service/api":                   "grpc|etcd|protobuf|pgx",
+		"./cmd/veche":                                            "internal/dev/",
 		"./elect ./internal/daemon/server":                       "pgx",
 	} {
 		const format = "{{if and .DepOnly (not .Standard)}}{{.ImportPath}}{{end}}"
@@ -98,5 +99,20 @@ func TestLayers_HaveTheirMutants(t *testing.T) {
 		if k := all.depth(path.Dir(file)); k >= 0 && path.Base(all[k][0]) != filepath.Base(filepath.Dir(name)) {
 			t.Errorf("%s changes %s, which is in the layer %s", name, file, all[k][0])
 		}
+	}
+}
+
+// Goal: users can import only what the manual shows. Method: list the packages outside internal and test.
+func TestLayers_HideAllButEightPackages(t *testing.T) {
+	var public []string
+	for _, f := range sources(t) {
+		hidden := f.test || f.ast.Name.Name == "main" || isWithin(f.dir, "test") || isWithin(f.dir, "internal")
+		if !hidden && !slices.Contains(public, f.dir) {
+			public = append(public, f.dir)
+		}
+	}
+	slices.Sort(public)
+	if got, want := strings.Join(public, " "), ". elect host raft raft/explain transport vechetest wal"; got != want {
+		t.Errorf("users can import %s, want %s", got, want)
 	}
 }
