@@ -76,7 +76,8 @@ func (h *Host) runRepairer() {
 			continue
 		}
 		status := h.latest()
-		out := repairer.Mend(replica.MendInput{Now: h.now(), Status: &status.Status, Received: received, View: h.betweenEntries})
+		out := repairer.Mend(replica.MendInput{Now: h.now(), Status: &status.Status, Received: received,
+			View: h.betweenEntries})
 		h.carryOutMending(ctx, &out, &helpers)
 		timer.Reset(time.Duration(out.Wake - h.now()))
 	}

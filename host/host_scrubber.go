@@ -23,7 +23,8 @@ func newScrubbing() scrubbing {
 	return scrubbing{make(chan struct{}, 1), make(chan struct{}, 1), make(chan error, 1)}
 }
 
-// runScrubber checks and repairs the files of the log until the Host stops. If there is a repairer, that sets the times.
+// runScrubber checks and repairs the files of the log until the Host stops. If there is a repairer, that sets the
+// times.
 func (h *Host) runScrubber() {
 	annex, hasRepairer := h.annex.(mendable)
 	s := wal.Scrubber{

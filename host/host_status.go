@@ -21,8 +21,9 @@ func (h *Host) publish(now raft.Time, changed bool) {
 		Unsettled: n.Unsettled, Reads: n.Reads, Backlog: n.Backlog,
 		Resent: n.Resent, Ignored: n.Ignored, Dropped: h.loop.Dropped(),
 		Differences: g.Differences(), Receiving: (*SnapshotProgress)(g.Receiving(now)), Tail: g.Tail(),
-		Capacities: g.Capacities(), Rooms: g.Rooms(), NoRoom: g.NoRoom(), SnapshotFailed: g.SnapshotFailed(), Verdict: h.judging.monitor.Verdict(),
-		Turns: h.counters.turns.Load(), Syncs: h.counters.syncs.Load(), Records: h.counters.records.Load(),
+		Capacities: g.Capacities(), Rooms: g.Rooms(), NoRoom: g.NoRoom(), SnapshotFailed: g.SnapshotFailed(),
+		Verdict: h.judging.monitor.Verdict(),
+		Turns:   h.counters.turns.Load(), Syncs: h.counters.syncs.Load(), Records: h.counters.records.Load(),
 	}
 	for _, s := range g.Serving(now) {
 		p.status.Serving = append(p.status.Serving, SnapshotProgress(s))

@@ -20,7 +20,9 @@ const laneRequests Lane = 128
 
 // DialRequests connects to Config.Requests of the node at addr. cluster and from identify the
 // dialer, and are zero if it belongs to no cluster yet.
-func DialRequests(ctx context.Context, keys *Keys, cluster raft.ClusterID, from raft.NodeID, addr string) (net.Conn, error) {
+func DialRequests(
+	ctx context.Context, keys *Keys, cluster raft.ClusterID, from raft.NodeID, addr string,
+) (net.Conn, error) {
 	conn, err := keys.URLDialer(network.Dial)(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err

@@ -60,8 +60,10 @@ func TestDeploy_SettingsAreRight(t *testing.T) {
 	if c, err = configure(t, nil, vars, ""); err != nil {
 		t.Fatal(err)
 	}
-	if len(vars) < 6 || len(c.Peers) != 3 || c.Name != "veche-1" || c.PeerAddr("") != "veche-1.veche-peers:2380" || c.ListenClient != ":2379" || c.ListenHTTP != ":2381" {
-		t.Errorf("in Kubernetes veche-1 is %s at %s, and listens on %s and %s", c.Name, c.PeerAddr(""), c.ListenClient, c.ListenHTTP)
+	if len(vars) < 6 || len(c.Peers) != 3 || c.Name != "veche-1" || c.PeerAddr("") != "veche-1.veche-peers:2380" ||
+		c.ListenClient != ":2379" || c.ListenHTTP != ":2381" {
+		t.Errorf("in Kubernetes veche-1 is %s at %s, and listens on %s and %s", c.Name, c.PeerAddr(""), c.ListenClient,
+			c.ListenHTTP)
 	}
 	vars["VECHE_INITIAL_CLUSTER"], vars["VECHE_JOIN"] = "", "veche-0.veche-peers.veche.svc:2379" // as the README sets them
 	if c, err = configure(t, nil, vars, ""); err != nil || c.Join == "" {

@@ -14,7 +14,8 @@ import (
 func TestFormat2_FounderStartsAgainBeforeItIsAdmitted(t *testing.T) {
 	disk := raft.Restored{Cut: raft.Base{Config: raft.Configuration{
 		Members: []raft.Member{{ID: 1, Name: "n1"}, {ID: 2, Name: "n2"}}, Voters: []raft.NodeID{1, 2}}}}
-	c := NewSetup(&config.Config{Name: "n1", Peers: []config.Peer{{Name: "n1", Addr: "127.0.0.1:1"}, {Name: "n2", Addr: "127.0.0.1:2"}}})
+	c := NewSetup(&config.Config{Name: "n1",
+		Peers: []config.Peer{{Name: "n1", Addr: "127.0.0.1:1"}, {Name: "n2", Addr: "127.0.0.1:2"}}})
 	core := c.raft(&Origin{id: wal.Identity{Member: 1}, known: true, initial: config.Founders(c.Peers)}, &disk)
 	core.Group, core.Incarnation = datadir.Group, 7
 	if _, err := raft.New(core, disk, 0); err != nil {

@@ -188,7 +188,8 @@ func (m *Member) lostAsSuccessor() error {
 	}
 	answers := view.AskAll(ctx, c.Seeds, joinAskMax)
 	newest := newestReport(answers)
-	if newest == nil || !slices.ContainsFunc(newest.Members, func(x server.MemberReport) bool { return c.isOwn(x.Peer) && x.Started && raft.NodeID(x.ID) != m.Self }) {
+	if newest == nil || !slices.ContainsFunc(newest.Members,
+		func(x server.MemberReport) bool { return c.isOwn(x.Peer) && x.Started && raft.NodeID(x.ID) != m.Self }) {
 		return nil
 	}
 	m.discardNew()

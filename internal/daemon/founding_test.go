@@ -133,7 +133,8 @@ func (b *beginnings) outcome(command, disk string, claimed bool) string {
 		testenv.Check(b.t, os.WriteFile(claim, nil, 0o600))
 	}
 	var logged strings.Builder
-	m := &Member{cfg: b.setup(command, dir), Log: slog.New(slog.NewTextHandler(&logged, nil)), wal: b.log(disk), Self: b.id.Member}
+	m := &Member{cfg: b.setup(command, dir), Log: slog.New(slog.NewTextHandler(&logged, nil)), wal: b.log(disk),
+		Self: b.id.Member}
 	m.extension = noExtension{}
 	defer m.wal.Close()
 	core, asked, err := b.decide(m)

@@ -52,7 +52,9 @@ func (c *Setup) raft(o *Origin, disk *raft.Restored) raft.Config {
 }
 
 // connectPeers gives what makes the host's connection to its peers.
-func (m *Member) connectPeers(o *Origin, disk *raft.Restored, advertise string, ports listeners, limits transport.Limits, metrics *peerMetrics) func(host.Receiver) (host.Network, error) {
+func (m *Member) connectPeers(
+	o *Origin, disk *raft.Restored, advertise string, ports listeners, limits transport.Limits, metrics *peerMetrics,
+) func(host.Receiver) (host.Network, error) {
 	c, l, log := m.cfg, m.wal, m.Log
 	cluster, members := disk.Hard.Cluster, o.initial.Members
 	if known, found := survivor.Configuration(disk); found {
@@ -75,7 +77,8 @@ func (m *Member) connectPeers(o *Origin, disk *raft.Restored, advertise string, 
 		}
 		t, err := transport.New(transport.Config{
 			Cluster: cluster, Self: o.id.Member, Boot: l.Boot(), Incarnation: l.Incarnation(),
-			Listener: c.Platform.Port(ports.peer), Requests: ports.requests.Serve, Keys: c.peerKeys, Admit: m.Guard.Admit, Advertise: endpoint.First(advertise), Peers: addrs, Hints: hints,
+			Listener: c.Platform.Port(ports.peer), Requests: ports.requests.Serve, Keys: c.peerKeys, Admit: m.Guard.Admit,
+			Advertise: endpoint.First(advertise), Peers: addrs, Hints: hints,
 			Receive: m.extension.Filter(r.Receive), PeerDown: r.PeerDown, PeerDied: r.PeerDied,
 			NoLifeLanes: !c.LifeLanes || c.Assigned != nil, Limits: limits, Logger: log, Name: nameIn(r),
 			Clients: m.extension.PeerClients(),

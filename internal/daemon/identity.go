@@ -69,7 +69,8 @@ func (c *Setup) founderOrigin(ctx context.Context) (*Origin, error) {
 	case c.AdvertisePeer != "" && !samePlace(ctx, c.AdvertisePeer, c.Peers[k].Addr):
 		return nil, cli.Usagef("--advertise-peer is %s, but %s tells the others to dial %s elsewhere; make them equal", c.AdvertisePeer, c.PeersFlag(), c.Name)
 	}
-	return &Origin{id: wal.Identity{Member: c.Peers[k].FounderID(), Name: c.Name, Token: c.ClusterToken}, initial: config.Founders(c.Peers)}, nil
+	return &Origin{id: wal.Identity{Member: c.Peers[k].FounderID(), Name: c.Name, Token: c.ClusterToken},
+		initial: config.Founders(c.Peers)}, nil
 }
 
 // isListedAs reports whether p is this server. One from DNS has only its address.

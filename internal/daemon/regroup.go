@@ -45,7 +45,9 @@ func (s *start) settleRestore() error {
 	if r == nil || !r.Begun || r.Settled {
 		return nil
 	}
-	if err := s.cfg.predecessor(s.ctx, s.Log).await(func() error { return r.Settle(wal.OS(), s.cfg.DataDir) }); err != nil {
+	if err := s.cfg.predecessor(s.ctx, s.Log).await(func() error {
+		return r.Settle(wal.OS(), s.cfg.DataDir)
+	}); err != nil {
 		return cli.DiskError(err, s.cfg.DataDir, "the restored cluster cannot be begun here; remove the cause, and start again")
 	}
 	source, _ := r.Plan.Source.Base.Config.Member(r.Plan.Source.ID)
@@ -211,7 +213,8 @@ func encodeReport(r *restored.Report) []byte {
 // notice returns the report of a running member.
 func (m *Member) notice(h *host.Host) []byte {
 	s := h.Status()
-	r := restored.Report{Seat: restored.Seat{ID: m.Self, Disk: m.wal.Incarnation()}, Cluster: s.Cluster, Led: s.Leader != 0}
+	r := restored.Report{Seat: restored.Seat{ID: m.Self, Disk: m.wal.Incarnation()}, Cluster: s.Cluster,
+		Led: s.Leader != 0}
 	if m.restored != nil {
 		r.State = &m.restored.State
 	}

@@ -18,7 +18,8 @@ func (m *Member) awaitReplay(ctx context.Context, last raft.Index) bool {
 	for {
 		select {
 		case <-progress.C:
-			m.Log.Info("replaying the log before serving clients", "applied", uint64(m.Host.Status().Applied), "last", uint64(last))
+			m.Log.Info("replaying the log before serving clients", "applied", uint64(m.Host.Status().Applied), "last",
+				uint64(last))
 		case <-m.Host.Replayed():
 			m.awaitTail(ctx, last)
 			return ctx.Err() == nil && m.Host.Err() == nil

@@ -59,7 +59,8 @@ type start struct {
 func StartMember(ctx context.Context, cfg *Setup, log *slog.Logger, extend func(*Member) Extension) (*Member, error) {
 	m := &Member{cfg: cfg, Log: log, Served: make(chan error, 1), announced: io.NopCloser(nil)}
 	m.extension = extend(m)
-	s := &start{Member: m, ctx: cfg.Platform.Context(ctx), progress: logProgress(log), journal: server.NewJournal(), peers: new(peerMetrics)}
+	s := &start{Member: m, ctx: cfg.Platform.Context(ctx), progress: logProgress(log), journal: server.NewJournal(),
+		peers: new(peerMetrics)}
 	for _, step := range []func() error{
 		s.settleRestore,
 		s.refuseEtcdData,
@@ -275,8 +276,10 @@ func (s *start) startServer() (err error) {
 	s.node = s.newNode()
 	s.Server, err = server.New(server.Config{
 		Node: s.extension.Wrap(s.node),
-		Self: s.Self, Name: s.cfg.Name, Client: s.listeners.client, HTTP: s.listeners.http, ProbesOnly: s.cfg.ProbesOnly(), Keys: s.cfg.clientKeys,
-		Peer: s.listeners.requests, PeerKeys: s.cfg.peerKeys, DialPeer: s.Guard.Dial, PermitPeer: s.Guard.Permit, NoLifeLanes: !s.cfg.LifeLanes,
+		Self: s.Self, Name: s.cfg.Name, Client: s.listeners.client, HTTP: s.listeners.http, ProbesOnly: s.cfg.ProbesOnly(),
+		Keys: s.cfg.clientKeys,
+		Peer: s.listeners.requests, PeerKeys: s.cfg.peerKeys, DialPeer: s.Guard.Dial, PermitPeer: s.Guard.Permit,
+		NoLifeLanes: !s.cfg.LifeLanes,
 		ClientConns: s.shares.clients, HTTPConns: s.shares.http, RequestBytes: int(s.cfg.RequestBytes), Memory: s.cfg.Platform.Memory,
 		HostNames: s.cfg.hostNames(), Origins: config.SplitNames(s.cfg.Origins),
 		Journal:     s.journal,
@@ -286,9 +289,10 @@ func (s *start) startServer() (err error) {
 		Quota: s.quota, Compaction: s.compaction(), EtcdSnapshots: s.cfg.EtcdSnapshots,
 		Logins: s.cfg.Users.Logins(), ZooKeeper: s.cfg.ZooKeeper.For(s.listeners.zooKeeper, s.listeners.shown),
 		ConnStreams: s.cfg.Streams.PerConn, PingMin: s.cfg.Streams.PingMin, PingEvery: s.cfg.Streams.PingEvery, PingWait: s.cfg.Streams.PingWait,
-		Version:    s.cfg.Version,
-		Log:        s.Log,
-		Collectors: append([]prometheus.Collector{s.peers, diskMetrics{s.wal}, memoryMetrics{s.limit, s.Host}, s.volume.metrics()}, s.cfg.Collectors...),
+		Version: s.cfg.Version,
+		Log:     s.Log,
+		Collectors: append([]prometheus.Collector{s.peers, diskMetrics{s.wal}, memoryMetrics{s.limit, s.Host},
+			s.volume.metrics()}, s.cfg.Collectors...),
 	})
 	if err != nil {
 		s.values.engine.Abandon()
@@ -332,7 +336,8 @@ func (s *start) announce() {
 		"http", s.listeners.addrOf("listen-http"), "data", s.cfg.DataDir, "boot", uint64(s.wal.Boot()),
 		"realtime", s.cfg.realtime)
 	if s.listeners.zooKeeper != nil {
-		s.Log.Info("serving ZooKeeper's clients", "address", s.listeners.addrOf("listen-zookeeper"), "tls", s.listeners.addrOf("listen-zookeeper-tls"))
+		s.Log.Info("serving ZooKeeper's clients", "address", s.listeners.addrOf("listen-zookeeper"),
+			"tls", s.listeners.addrOf("listen-zookeeper-tls"))
 	}
 	if s.cfg.Embedded || s.cfg.Platform.Network != nil {
 		return // systemd waits for the program around it

@@ -33,7 +33,8 @@ func TestServe_AnotherPortForHTTP(t *testing.T) {
 		taken, err := on.Listen("127.0.0.1:0")
 		testenv.Check(t, err)
 		defer taken.Close()
-		cfg := NewSetup(&config.Config{Platform: platform.Platform{Network: on}, ListenClient: "127.0.0.1:0", ListenPeer: "127.0.0.1:0", ListenHTTP: taken.Addr().String()})
+		cfg := NewSetup(&config.Config{Platform: platform.Platform{Network: on}, ListenClient: "127.0.0.1:0",
+			ListenPeer: "127.0.0.1:0", ListenHTTP: taken.Addr().String()})
 		var open closers
 		defer open.closeAll()
 		if l, err := cfg.listen(&open, &predecessor{}); err != nil || l.http.Addr().String() == cfg.ListenHTTP {

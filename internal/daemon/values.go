@@ -34,7 +34,8 @@ func (s *start) newValues() (*diskValues, error) {
 	s.wal.Require(datadir.ValuesName)
 	e, err := engine.OpenFolder(engine.Config{
 		Dir: filepath.Join(c.DataDir, datadir.ValuesName), Notes: filepath.Join(c.DataDir, datadir.NotesName),
-		FS: c.Platform.Values, Memory: shares.Engine, Files: s.shares.values, Reserve: s.volume.reserve, Log: s.Log, Gone: s.wal.Gone,
+		FS: c.Platform.Values, Memory: shares.Engine, Files: s.shares.values, Reserve: s.volume.reserve, Log: s.Log,
+		Gone: s.wal.Gone,
 	})
 	if err != nil {
 		return nil, err
@@ -100,7 +101,8 @@ func (m *Member) valuesError(err error, known *raft.Configuration) error {
 		return cli.Failf("%v; remove the cause and start %s again; nothing that was confirmed is lost", err, c.Name)
 	}
 	text := fmt.Sprintf("%v. If the disk fails, copy %s to another one.", err, c.DataDir)
-	switch others := len(slices.DeleteFunc(slices.Clone(known.Voters), func(id raft.NodeID) bool { return id == m.Self })); {
+	switch others := len(slices.DeleteFunc(slices.Clone(known.Voters),
+		func(id raft.NodeID) bool { return id == m.Self })); {
 	case others == 0:
 		return cli.Failf("%s Otherwise keep that directory, and restore a backup into a new one; see veche restore --help", text)
 	case 2*others <= len(known.Voters):

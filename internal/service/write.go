@@ -35,7 +35,9 @@ func (s *Service) proposeOwn(command []byte) (*store.Result, raft.Term, error) {
 }
 
 // replicateAs replicates a command with the actor of ctx.
-func (s *Service) replicateAs(ctx context.Context, command []byte, growth capacity.Growth) (*store.Result, raft.Term, error) {
+func (s *Service) replicateAs(
+	ctx context.Context, command []byte, growth capacity.Growth,
+) (*store.Result, raft.Term, error) {
 	who := actorOf(ctx)
 	if !s.Auth().Enabled && !who.Guest {
 		res, term, err := s.replicate(ctx, command, growth)

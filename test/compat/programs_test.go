@@ -25,7 +25,8 @@ import (
 func takeTurn(t *testing.T) {
 	var turn net.Listener
 	var err error
-	testenv.Await(timeout, 20*time.Millisecond, func() bool { turn, err = net.Listen("tcp", "127.0.0.1:22400"); return err == nil })
+	testenv.Await(timeout, 20*time.Millisecond,
+		func() bool { turn, err = net.Listen("tcp", "127.0.0.1:22400"); return err == nil })
 	check(t, err)
 	t.Cleanup(func() { check(t, turn.Close()) })
 }

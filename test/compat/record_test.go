@@ -368,7 +368,8 @@ func (r recorder) surface(t *testing.T) {
 		return true
 	})
 	var files []string
-	for _, p := range []string{"server", "internal/*/server", "internal/*/api", "internal/*/etcdapi", "internal/*/monitor"} {
+	for _, p := range []string{"server", "internal/*/server", "internal/*/api", "internal/*/etcdapi",
+		"internal/*/monitor"} {
 		more, err := filepath.Glob(filepath.Join(r.sources, p, "*.go"))
 		check(t, err)
 		files = append(files, more...)

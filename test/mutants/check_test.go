@@ -8,9 +8,10 @@ import (
 // Goal: the line that a search prints names the check that made the find.
 func TestCheck_RepeatsAFind(t *testing.T) {
 	for find, want := range map[Find]check{
-		{Layer: Unit, How: "TestA_B", Package: "."}:             {Unit, ".", []string{"TestA_B"}},
-		{Layer: Explorer, After: 70, How: "disk: log matching"}: {Explorer, "internal/sim/explore/exam", []string{"70", "disk"}},
-		{Layer: Story, How: "12_a"}:                             {Story, "test/mutants/exam", []string{"story", "0", "12_a"}},
+		{Layer: Unit, How: "TestA_B", Package: "."}: {Unit, ".", []string{"TestA_B"}},
+		{Layer: Explorer, After: 70, How: "disk: log matching"}: {Explorer, "internal/sim/explore/exam",
+			[]string{"70", "disk"}},
+		{Layer: Story, How: "12_a"}: {Story, "test/mutants/exam", []string{"story", "0", "12_a"}},
 	} {
 		text, _ := find.pin()
 		if got, err := parseCheck(text); err != nil || !reflect.DeepEqual(got, want) {

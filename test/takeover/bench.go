@@ -21,7 +21,8 @@ import (
 const (
 	// settle is the least time between a complete queue and the next fault.
 	settle = 150 * time.Millisecond
-	// rest replaces settle where Raft's leadership moves. A master transfers leadership within it, and all leases are renewed at a new leader.
+	// rest replaces settle where Raft's leadership moves. A master transfers leadership within it, and all leases are
+	// renewed at a new leader.
 	rest = 1500 * time.Millisecond
 	// renewalsApart is the longest time between two renewals, which is that of etcdctl.
 	renewalsApart = time.Second

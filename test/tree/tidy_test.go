@@ -175,7 +175,8 @@ func TestTidy_ServerLinksNoBbolt(t *testing.T) {
 // Goal: only the program links Pebble. Method: ask the go command for all that the libraries and the
 // browser's model link.
 func TestTidy_LibrariesLinkNoPebble(t *testing.T) {
-	for packages, env := range map[string][]string{". ./elect ./internal/daemon/server ./vechetest": nil, "./internal/sim/model/...": {"GOOS=wasip1", "GOARCH=wasm"}} {
+	for packages, env := range map[string][]string{". ./elect ./internal/daemon/server ./vechetest": nil,
+		"./internal/sim/model/...": {"GOOS=wasip1", "GOARCH=wasm"}} {
 		cmd := exec.Command("go", strings.Fields("list -deps "+packages)...)
 		cmd.Env = append(os.Environ(), env...)
 		out, err := cmd.Output()
@@ -281,7 +282,8 @@ func TestTidy_BubblesComeFromTestenv(t *testing.T) {
 // Goal: no verdict depends on how the tests were started. Method: a package that starts processes
 // or reads settings from the environment must call testenv.Isolate. The simulator starts only go.
 func TestTidy_TestsAreIsolated(t *testing.T) {
-	exposing := []string{"os/exec", "veche/internal/local/cluster", "veche/internal/dev/testbed", "veche/elect", "veche/internal/daemon/cli", "veche/internal/daemon/config", "veche/internal/daemon", "veche/internal/elect/steward"}
+	exposing := []string{"os/exec", "veche/internal/local/cluster", "veche/internal/dev/testbed", "veche/elect",
+		"veche/internal/daemon/cli", "veche/internal/daemon/config", "veche/internal/daemon", "veche/internal/elect/steward"}
 	tested, exposed, isolated := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for _, f := range sources(t) {
 		tested[f.dir] = tested[f.dir] || f.test && !isWithin(f.dir, "internal/sim") && !isWithin(f.dir, "test/mutants")

@@ -26,7 +26,8 @@ var released, current, next string
 var nextEdits = map[string][][2]string{
 	"raft/types.go":                   {{"LevelNow = ", "LevelNow = 1 + "}},
 	"internal/state/store/request.go": {{"\tkinds //", "\tkindNew\n\tkindCareless\n\tkinds //"}},
-	"internal/state/store/level.go":   {{"KindPut: 1,", fmt.Sprintf("KindPut: 1, kindNew: %d, kindCareless: 1,", nextLevel)}},
+	"internal/state/store/level.go": {{"KindPut: 1,",
+		fmt.Sprintf("KindPut: 1, kindNew: %d, kindCareless: 1,", nextLevel)}},
 	"internal/state/store/command.go": {
 		{"case KindPut:\n\t\tc.Put =", "case KindPut, kindNew, kindCareless:\n\t\tc.Put ="},
 		{"commandVersion, byte(KindPut))", `commandVersion, byte(max(KindPut, map[string]Kind{"new/": kindNew, "care": kindCareless}[string(p.Key[:min(4, len(p.Key))])])))`},

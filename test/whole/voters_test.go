@@ -10,8 +10,8 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// startVoters starts three stewards that form a cluster, and keep their disks. The first has a secondary process beside it.
-// That process and the last voter are preferred.
+// startVoters starts three stewards that form a cluster, and keep their disks. The first has a secondary process
+// beside it. That process and the last voter are preferred.
 func (r *run) startVoters() *group {
 	voters := []*testbed.Member{r.Add("v1"), r.Add("v2"), r.Add("v3")}
 	g := &group{run: r, masters: r.newMasters("voters"), machines: append(voters, voters[0].Beside("v1+"))}

@@ -185,7 +185,8 @@ func (l *latches) awaitSuccessor(master int, cut bool) {
 	}
 }
 
-// judgeLeaderships returns the time between the last two leaderships, or an error if any two certainly overlap. They are in the order of their beginnings.
+// judgeLeaderships returns the time between the last two leaderships, or an error if any two certainly overlap. They
+// are in the order of their beginnings.
 func judgeLeaderships(leaderships []latchLeadership) (gap time.Duration, err error) {
 	for i, next := range leaderships {
 		for _, old := range leaderships[:i] {

@@ -54,7 +54,8 @@ func (j *Monitor) passed(p *peer, ask uint64) bool {
 func (j *Monitor) notePasses(f *Facts) bool {
 	was := j.proven
 	for _, p := range j.peers {
-		if ask := p.report.Passed; ask > j.proven && f.Config.Majority(func(id raft.NodeID) bool { return j.passed(j.heard(id), ask) }) {
+		if ask := p.report.Passed; ask > j.proven &&
+			f.Config.Majority(func(id raft.NodeID) bool { return j.passed(j.heard(id), ask) }) {
 			j.proven = ask
 		}
 	}

@@ -40,7 +40,8 @@ func (j *Monitor) noteLeadership(f *Facts, passed raft.Duration) {
 //   - It is the first in a row that stalls: reportedMax, which stands for long enough.
 //   - It has itself replaced a stalled leader: the length of its term.
 //
-// For example, a stalls and b replaces it, so b gets reportedMax. If b stalls too and c replaces it 3 s later, c gets 3 s.
+// For example, a stalls and b replaces it, so b gets reportedMax. If b stalls too and c replaces it 3 s later, c gets
+// 3 s.
 func (j *Monitor) stalledLeadership(f *Facts) raft.Duration {
 	r := j.leaderships.latest
 	if f.Leader == j.self {

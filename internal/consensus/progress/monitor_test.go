@@ -54,7 +54,8 @@ func newPanel(t *testing.T, n int) *panel {
 	}
 	for _, id := range config.Voters {
 		status := &raft.Status{Role: raft.Follower, Leader: 1, Config: config}
-		p.m = append(p.m, &member{Monitor: NewMonitor(id, 400), Facts: Facts{Status: status, Timeout: timeoutMin, Reports: true}})
+		p.m = append(p.m, &member{Monitor: NewMonitor(id, 400),
+			Facts: Facts{Status: status, Timeout: timeoutMin, Reports: true}})
 	}
 	p.m[0].Role = raft.Leader
 	p.pass(2)
@@ -175,7 +176,8 @@ func TestMonitor_IdleDisksAreTestedOnlyWhenAsked(t *testing.T) {
 	if p.pass(1.5); l.Over(diskTest) || l.Passed(diskTest, 2) || !l.Passed(diskTest, 1) || !l.Passed(diskTest, 3) {
 		t.Fatal("the trial does not wait for just the hung disk")
 	}
-	if p.after(1, "", "disk+relieved", ""); !l.Over(diskTest) || len(l.Verdict().Findings) != 1 || l.Verdict().Findings[0].Member != 2 {
+	if p.after(1, "", "disk+relieved", ""); !l.Over(diskTest) || len(l.Verdict().Findings) != 1 ||
+		l.Verdict().Findings[0].Member != 2 {
 		t.Fatalf("the leader has %+v", l.Verdict())
 	}
 	p.m[1].sync = 0

@@ -138,8 +138,9 @@ func newGroup(cfg GroupConfig, disk raft.Restored, snapshot io.Reader, sm StateM
 	}
 	g := &Group{
 		id: cfg.Raft.Group, self: cfg.Raft.Self, boot: cfg.Raft.Boot, stamped: cfg.Raft.Boot, core: core, cfg: cfg, wake: now,
-		applier: &Applier{group: cfg.Raft.Group, machine: sm, halted: cfg.Halted, reached: cfg.Reached, annex: cfg.Annex, footprint: cfg.Footprint},
-		window:  newWindow(), sentNext: 1, retry: cfg.Raft.ElectionMax, retryAt: raft.Never,
+		applier: &Applier{group: cfg.Raft.Group, machine: sm, halted: cfg.Halted, reached: cfg.Reached, annex: cfg.Annex,
+			footprint: cfg.Footprint},
+		window: newWindow(), sentNext: 1, retry: cfg.Raft.ElectionMax, retryAt: raft.Never,
 		batchBytesMax: forwardBytesMax,
 		reads:         reads{lease: cfg.Raft.LeaseReads, pause: readPause},
 		config:        cfg.Raft.Initial, trigger: snapshotTrigger{retryAt: raft.Never}, yieldTo: cfg.Raft.Self,

@@ -43,7 +43,8 @@ func TestBackup_EtcdsClientSavesIt(t *testing.T) {
 			testenv.Check(c, err)
 			holds, err := k.Load()
 			testenv.Check(c, err)
-			if len(b)%512 != 32 || holds.Revision != put.Header.Revision || holds.Keys != i+2 || k.From.Name != c.Members[i].Name || len(k.Members) != 3 || len(k.Cluster) != 32 {
+			if len(b)%512 != 32 || holds.Revision != put.Header.Revision || holds.Keys != i+2 ||
+				k.From.Name != c.Members[i].Name || len(k.Members) != 3 || len(k.Cluster) != 32 {
 				c.Errorf("%d bytes with revision %d and %d keys; the head is %+v", len(b), holds.Revision, holds.Keys, k.BackupHead)
 			}
 		}

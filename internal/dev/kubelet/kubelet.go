@@ -216,7 +216,8 @@ func (k *Kubelet) serveLog(w http.ResponseWriter, r *http.Request) {
 			text := p.log.String()
 			fmt.Fprint(w, text[sent:])
 			sent = len(text)
-			if http.NewResponseController(w).Flush() != nil || r.FormValue("follow") != "true" || p.exists.Err() != nil || !sleep.For(r.Context(), retryPause) {
+			if http.NewResponseController(w).Flush() != nil || r.FormValue("follow") != "true" || p.exists.Err() != nil ||
+				!sleep.For(r.Context(), retryPause) {
 				return
 			}
 		}

@@ -49,7 +49,8 @@ const (
 	reportAfter = time.Second
 )
 
-// stopMax is how long a candidate waits for its server to end. One that is stuck must not keep it from following the voters.
+// stopMax is how long a candidate waits for its server to end. One that is stuck must not keep it from following the
+// voters.
 const stopMax = 5 * time.Second
 
 // The limits of a witness worker.

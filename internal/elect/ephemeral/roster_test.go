@@ -50,7 +50,8 @@ func TestRoster_StartsDeploysAndWakes(t *testing.T) {
 	}
 }
 
-// Goal: a longer lease is granted only once the roster has it, and the next founder waits for it, even after a clean stop.
+// Goal: a longer lease is granted only once the roster has it, and the next founder waits for it, even after a clean
+// stop.
 func TestRoster_RecordsTheTTL(t *testing.T) {
 	withWitness(t, 1, func(w *workload, pods []*testbed.Member) {
 		next := w.start(w.create(testbed.Pod{}), "--ttl=4s")

@@ -140,7 +140,9 @@ func (n *Node) stopServer() (failed bool) {
 }
 
 // change changes the members in a term, and reports whether that has succeeded.
-func (n *Node) change(ctx context.Context, server *voter.Seated, term raft.Term, before *raft.Configuration, changes []raft.Change) bool {
+func (n *Node) change(
+	ctx context.Context, server *voter.Seated, term raft.Term, before *raft.Configuration, changes []raft.Change,
+) bool {
 	ctx, cancel := context.WithTimeout(ctx, changeMax)
 	defer cancel()
 	if err := server.Change(ctx, term, changes); err != nil {

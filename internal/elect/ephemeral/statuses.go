@@ -57,7 +57,8 @@ func (n *Node) sharesWitness(scope string) bool {
 	return strings.HasPrefix(scope, w.Label()+":")
 }
 
-// Dialer returns a function that connects to what a candidate serves to other candidates and to its secondary processes.
+// Dialer returns a function that connects to what a candidate serves to other candidates and to its secondary
+// processes.
 func Dialer(keys *secure.Keys) network.DialFunc {
 	return keys.Dialer(func(ctx context.Context, kind, addr string) (net.Conn, error) {
 		conn, err := network.DialWithin(ctx, dialMax, kind, addr)

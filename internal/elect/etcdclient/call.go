@@ -63,7 +63,9 @@ func callInBulk[T any](ctx context.Context, c *Client, send func(context.Context
 	return call(ctx, c, retryMax, send)
 }
 
-func call[T any](ctx context.Context, c *Client, timeout time.Duration, send func(context.Context, Conn) (T, error)) (Answer[T], error) {
+func call[T any](
+	ctx context.Context, c *Client, timeout time.Duration, send func(context.Context, Conn) (T, error),
+) (Answer[T], error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	n, began := len(c.endpoints), time.Now()

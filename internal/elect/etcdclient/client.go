@@ -79,7 +79,9 @@ func Over(name string, conn *grpc.ClientConn, timeout time.Duration, log *slog.L
 // Dial returns a client of some addresses, with the keys of ctx. It succeeds if none answers. Unless
 // id knows the cluster, it refuses addresses that answer for different clusters within timeout of
 // each other.
-func Dial(ctx context.Context, addrs []string, id election.Identity, timeout time.Duration, log *slog.Logger) (*Client, error) {
+func Dial(
+	ctx context.Context, addrs []string, id election.Identity, timeout time.Duration, log *slog.Logger,
+) (*Client, error) {
 	c := newClient(nil, timeout, log)
 	if c.lone = len(addrs) == 1; c.lone {
 		addrs = slices.Repeat(addrs, loneConns)

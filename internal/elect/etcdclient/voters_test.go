@@ -13,11 +13,13 @@ import (
 	"veche/internal/sys/network"
 )
 
-// Goal: a client keeps the places of voters that remain, and leaves one whose connection has ended without waiting for it.
+// Goal: a client keeps the places of voters that remain, and leaves one whose connection has ended without waiting for
+// it.
 // Method: no request is sent; the test only sees where a call would send it.
 func TestVoters_LeavesAClosedConnection(t *testing.T) {
 	testenv.Bubble(t, func(t *testing.T) {
-		c, err := AmongVoters(network.WithDial(t.Context(), memnet.Loopback(t).Dialer(0)), time.Hour, slog.New(slog.DiscardHandler))
+		c, err := AmongVoters(network.WithDial(t.Context(), memnet.Loopback(t).Dialer(0)), time.Hour,
+			slog.New(slog.DiscardHandler))
 		testenv.Check(t, err)
 		defer c.Close()
 		c.SetVoters(1, []string{"127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"})

@@ -96,7 +96,8 @@ func (p *Process) dialPrimary(ctx context.Context) (conn net.Conn, err error) {
 	return conn, sharedport.Request(ctx, conn, sharedport.ReportsRoute)
 }
 
-// primaryIsRestored reports whether the primary has yet to agree on a restored cluster. Until then its port has only a notice.
+// primaryIsRestored reports whether the primary has yet to agree on a restored cluster. Until then its port has only a
+// notice.
 func (p *Process) primaryIsRestored(ctx context.Context) bool {
 	var r restored.Report
 	notice, err := transport.ReadNotice(ctx, p.keys, 0, p.addr, "")

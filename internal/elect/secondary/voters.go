@@ -58,7 +58,8 @@ func (p *Process) setVoters() {
 	p.client.SetVoters(binary.BigEndian.Uint64(p.followed.Cluster[:]), addrs)
 }
 
-// trackVoters asks an ephemeral cluster for its voters while no primary names them. A deploy may replace them all meanwhile.
+// trackVoters asks an ephemeral cluster for its voters while no primary names them. A deploy may replace them all
+// meanwhile.
 func (p *Process) trackVoters(ctx context.Context) {
 	for tick := time.Tick(trackAfter / 2); ; {
 		select {

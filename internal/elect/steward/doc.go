@@ -1,8 +1,8 @@
 // Package steward is the process veche elect. It runs the rules of package election against a
 // service, for one of two kinds of job:
 //
-//	stdio.go    an application that has started it, and talks over standard input and output; programs.go ends what it starts,
-//	            and lanes.go proves that both have died
+//	stdio.go    an application that has started it, and talks over standard input and output;
+//	            programs.go ends what it starts, and lanes.go proves that both have died
 //	command.go  a command that it starts while it is master; front.go is the process above it, and
 //	            contain.go chooses how its processes are found
 //
@@ -24,7 +24,8 @@
 // seen it die. That fails if the steward is dead or stopped, or if the application belongs to another user or is
 // process 1. So each package also ends its own process a moment later; process 1 or an Erlang node exits with 75.
 // Programs that have not ended within a TTL are logged as an error, and the term is released anyway.
-// If a package has turned that kill off, a term that yields only becomes invalid, and the next master waits for the job.
+// If a package has turned that kill off, a term that yields only becomes invalid, and the next master waits for the
+// job.
 //
 // A steward keeps life lanes to two servers.
 package steward

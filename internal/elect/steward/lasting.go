@@ -152,7 +152,8 @@ func (l *lasting) ended(name string, why termhistory.Reason) {
 
 // finished reports whether the candidate has left because its work is done, or has given up waiting for a lock.
 func (l *lasting) finished(s *stay) bool {
-	done := s.ending == termhistory.Finished || (!s.declared && cmp.Or(s.ending, termhistory.Declined) == termhistory.Declined)
+	done := s.ending == termhistory.Finished ||
+		(!s.declared && cmp.Or(s.ending, termhistory.Declined) == termhistory.Declined)
 	return done && s.left != 0 && l.now() >= s.left+finishedAfter
 }
 

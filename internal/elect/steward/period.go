@@ -78,7 +78,8 @@ func (c *command) claimPeriod() {
 	}()
 }
 
-// claimedByAnother returns the result of a steward that has found another value in the key. An ordinary claim is no error.
+// claimedByAnother returns the result of a steward that has found another value in the key. An ordinary claim is no
+// error.
 func (c *command) claimedByAnother(key, found string) error {
 	text, _, _ := strings.Cut(found, " by ")
 	switch at, err := time.Parse(claimPrefix+claimLayout, text); {

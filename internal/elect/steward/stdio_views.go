@@ -32,7 +32,8 @@ func (s *stdio) observe(subject backend.Subject) {
 				if ctx.Err() != nil {
 					return
 				}
-				if line := s.viewLine(subject, state, current); !subject.Queue || !bytes.Equal(line, v.line) { // a request to preempt changes no member
+				// a request to preempt changes no member
+				if line := s.viewLine(subject, state, current); !subject.Queue || !bytes.Equal(line, v.line) {
 					v.line = line
 					s.out.state(subject, line)
 				}

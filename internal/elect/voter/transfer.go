@@ -110,7 +110,8 @@ func silenceOf(s *host.Status, id raft.NodeID) raft.Duration {
 	return raft.Duration(s.At)
 }
 
-// transferLeadership transfers leadership if all disks pass a test quickly enough for ttl, and for the leases of other clients.
+// transferLeadership transfers leadership if all disks pass a test quickly enough for ttl, and for the leases of other
+// clients.
 func (m *member) transferLeadership(ctx context.Context, to raft.NodeID, ttl time.Duration) error {
 	s := m.Host.Status()
 	ctx, cancel := context.WithTimeout(ctx, max(daemon.HandOverMax, time.Duration(s.ElectionMax)))

@@ -43,7 +43,8 @@ func (c *conn) write(requests []zkwire.Request) (n int, err error) {
 	}
 	closes := requests[0].Op == zkwire.OpClose
 	c.out.closing.Store(closes)
-	command := &znode.Command{Verb: znode.Write, Owner: c.client.Owner, Time: time.Now().UnixMilli(), Who: c.client.Who, NoIPv6: c.refusesIPv6(requests[:n])}
+	command := &znode.Command{Verb: znode.Write, Owner: c.client.Owner, Time: time.Now().UnixMilli(), Who: c.client.Who,
+		NoIPv6: c.refusesIPv6(requests[:n])}
 	b.Batch = c.hub.Expect(&c.client, command, requests[:n])
 	defer b.End()
 	if err = c.commit(command, requests[:n]); err == nil && !b.Answer(func(reply []byte) { c.queue(reply, closes) }, b.read) {

@@ -123,7 +123,8 @@ func (c *conn) describe(brief bool) string {
 	if brief {
 		return line + ")"
 	}
-	line += fmt.Sprintf(",sid=%#x,lop=%s,est=%d,to=%d", uint64(c.visit.Session), cmp.Or(opNames[t.op], "NA"), c.visit.Began.UnixMilli(), c.sessionTimeout().Milliseconds())
+	line += fmt.Sprintf(",sid=%#x,lop=%s,est=%d,to=%d", uint64(c.visit.Session), cmp.Or(opNames[t.op], "NA"),
+		c.visit.Began.UnixMilli(), c.sessionTimeout().Milliseconds())
 	if t.xid >= 0 {
 		line += fmt.Sprintf(",lcxid=%#x", t.xid)
 	}

@@ -35,6 +35,7 @@ func (s *Steward) stepMove(now Time, e *entry) {
 	}
 	if e.term.yielding() && e.rank.Spread && !k.preempting && s.due(now, k.signalAt) {
 		k.preempting, k.signalAt = true, now+s.cfg.TTL/2
-		s.request(Request{Kind: Preempt, Lease: s.lease.id, Election: e.name, Value: e.value, Rank: e.rank, Token: e.term.token})
+		s.request(Request{Kind: Preempt, Lease: s.lease.id, Election: e.name, Value: e.value, Rank: e.rank,
+			Token: e.term.token})
 	}
 }

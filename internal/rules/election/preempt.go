@@ -17,7 +17,8 @@ type ground uint8
 const (
 	noGround   ground = iota
 	byPriority        // it outranks a candidate that can make way for it
-	byLoad            // all before it spread and have its priority, so it may ask to preempt if it has fewer terms; see spread.go
+	// all before it spread and have its priority, so it may ask to preempt if it has fewer terms; see spread.go
+	byLoad
 )
 
 // groundAt returns the ground of the candidate at a place. A master does not give way while another
@@ -122,7 +123,8 @@ func (e *entry) waits() bool {
 	return e.role == candidate && e.term == nil && token == e.key.seen.Token && token > e.key.spent
 }
 
-// stepPreemptRequests asks to preempt wherever this steward is preferred. That depends on all entries, and can wait a little.
+// stepPreemptRequests asks to preempt wherever this steward is preferred. That depends on all entries, and can wait a
+// little.
 func (s *Steward) stepPreemptRequests(now Time) {
 	if s.claim.entry == nil && !s.due(now, s.preemptRequestsAt) {
 		return
@@ -157,5 +159,6 @@ func (s *Steward) preempt(now Time, e *entry) {
 		return
 	}
 	k.preempting, k.far, k.next = true, k.place > 1, now+k.pause
-	s.request(Request{Kind: Preempt, Lease: s.lease.id, Election: e.name, Value: e.value, Rank: e.rank, Token: k.seen.Token})
+	s.request(Request{Kind: Preempt, Lease: s.lease.id, Election: e.name, Value: e.value, Rank: e.rank,
+		Token: k.seen.Token})
 }

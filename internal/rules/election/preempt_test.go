@@ -23,7 +23,8 @@ func TestRank_IsTheEndOfAKeyInTheQueue(t *testing.T) {
 	}
 }
 
-// askedToPreempt returns a master with token 5 and priority 1, at which a candidate with priority 2 has asked to preempt at 100 ms.
+// askedToPreempt returns a master with token 5 and priority 1, at which a candidate with priority 2 has asked to
+// preempt at 100 ms.
 func askedToPreempt(t *testing.T, firm bool) *Steward {
 	t.Helper()
 	s := NewSteward(0, Config{TTL: 2000 * ms, Grace: 200 * ms, Firm: firm})

@@ -62,7 +62,9 @@ func TestTransfer_Attempts(t *testing.T) {
 			c.leadership.Others = append(c.leadership.Others, Peer{ID: 4, Healthy: true}, Peer{ID: 5})
 		}, from(5)},
 		{"a far voter", func(c *transferCase) { c.leadership.Others[1].RoundTrip = 200 * Millisecond }, nil},
-		{"a preferred leader", func(c *transferCase) { c.leadership.Others[0].Outranked, c.leadership.Others[1].Outranked = true, true }, nil},
+		{"a preferred leader", func(c *transferCase) {
+			c.leadership.Others[0].Outranked, c.leadership.Others[1].Outranked = true, true
+		}, nil},
 		{"a change of members", func(c *transferCase) { c.leadership.Busy = true }, nil},
 		{"late renewals", func(c *transferCase) { c.late = 400 * Millisecond }, nil},
 		{"a machine without a master", mastersAt(7, 7), from(1)},
@@ -73,9 +75,14 @@ func TestTransfer_Attempts(t *testing.T) {
 		{"elected again and again", func(c *transferCase) { c.attempts(40); c.leadership.Term++ }, nil},
 		{"given to a master", func(c *transferCase) { c.leadsAgain(true) }, nil},
 		{"given before the term", func(c *transferCase) { c.leadsAgain(true); c.nextTerm(Lapsed) }, from(1)},
-		{"given by a voter that has left", func(c *transferCase) { c.leadsAgain(true); c.attempts(5); c.leadership.Given = false }, from(0)},
+		{"given by a voter that has left", func(c *transferCase) {
+			c.leadsAgain(true)
+			c.attempts(5)
+			c.leadership.Given = false
+		}, from(0)},
 	} {
-		c := &transferCase{s: NewSteward(0, Config{TTL: 2000 * Millisecond}), leadership: Leadership{Term: 1, Others: []Peer{{ID: 2, Healthy: true}, {ID: 3, Healthy: true}}}}
+		c := &transferCase{s: NewSteward(0, Config{TTL: 2000 * Millisecond}),
+			leadership: Leadership{Term: 1, Others: []Peer{{ID: 2, Healthy: true}, {ID: 3, Healthy: true}}}}
 		c.Notice(0, Notice{Kind: Elected, Election: "job"})
 		x.prepare(c)
 		if got := c.attempts(1000); !slices.Equal(got, x.want) {

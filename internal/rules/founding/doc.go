@@ -18,16 +18,16 @@
 // lone voter and a server called as etcd have no such command. So they listen first, and give way if an earlier
 // cluster dials them. A server called as etcd no longer gives way once its own cluster has grown, as under kubeadm.
 //
-// A listed voter that has lost its directory comes back as a new member (package rejoin). It may have forgotten a vote, so it
-// never acts under its old id. veche serve leaves this to its operator.
+// A listed voter that has lost its directory comes back as a new member (package rejoin). It may have forgotten a
+// vote, so it never acts under its old id. veche serve leaves this to its operator.
 //
 // # After a restore
 //
 // The operator stops the old members, and a new id keeps them out.
 //
-// Restored servers agree on a plan before Raft runs (package restored). The plan names the newest file, the first revision and
-// a random cluster id. An id that followed from the file would be the same after a second restore, and would mix two
-// histories.
+// Restored servers agree on a plan before Raft runs (package restored). The plan names the newest file, the first
+// revision and a random cluster id. An id that followed from the file would be the same after a second restore, and
+// would mix two histories.
 //
 // A steward that refuses a cluster does not exit. Its supervisor would start another steward, which would not know why
 // the cluster was refused.

@@ -81,7 +81,8 @@ func (t *Trust) MayHold(dirHasMember bool) bool {
 	return t.Ephemeral || dirHasMember || t.cluster == raft.ClusterID{}
 }
 
-// difference describes the first setting in which the primary differs, or returns "". A later release may have further ones.
+// difference describes the first setting in which the primary differs, or returns "". A later release may have further
+// ones.
 func (t *Trust) difference(primary []Setting) string {
 	for _, own := range t.Settings {
 		other := Setting{Flag: own.Flag}

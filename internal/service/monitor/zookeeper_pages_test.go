@@ -35,7 +35,8 @@ func treeOf(t *testing.T, sessions int64, creations ...zkwire.Request) *store.St
 		w.Request(&creations[i])
 		creations[i].Record = w.Bytes[4:]
 	}
-	s.Apply(store.EncodeTree(nil, &znode.Command{Verb: znode.Write, Owner: znode.Owner{Session: 1, Attachment: 1}, Who: []zkwire.Identity{{Scheme: znode.SchemeSuper}}, Requests: creations}))
+	s.Apply(store.EncodeTree(nil, &znode.Command{Verb: znode.Write, Owner: znode.Owner{Session: 1, Attachment: 1},
+		Who: []zkwire.Identity{{Scheme: znode.SchemeSuper}}, Requests: creations}))
 	if got := s.Tree().Nodes() - znode.New(0).Nodes(); got != len(creations) {
 		t.Fatalf("%d of %d nodes were created", got, len(creations))
 	}

@@ -98,7 +98,8 @@ func startMember(c *candidate) *member {
 		Group: group, Self: d.seat.ID, Boot: d.boot, LastBoot: d.boot - 1, Incarnation: d.incarnation, PeerAddr: c.addr, ClientAddr: c.addr,
 		Initial: d.seat.Config.Clone(), Cluster: d.seat.Cluster, Found: d.seat.Cluster == raft.ClusterID{} && len(d.seat.Config.Voters) == 1,
 		Heartbeat: c.w.heartbeat, ElectionMin: 3 * c.w.heartbeat, ElectionMax: 6 * c.w.heartbeat, TimeoutLimit: raft.Duration(c.w.ttl / 4),
-		QuickStart: true, Seed: c.w.rand.Uint64(), Hear: func(note string) string { return m.expirer.Hear(note, store.Time(c.millis())) },
+		QuickStart: true, Seed: c.w.rand.Uint64(),
+		Hear: func(note string) string { return m.expirer.Hear(note, store.Time(c.millis())) },
 	}
 	cfg.PairPatience = raft.Duration(c.w.ttl)
 	restored := d.Restored
@@ -358,7 +359,8 @@ func (m *member) ward() {
 // Apply implements replica.StateMachine, as do the next three.
 func (m *member) Apply(e replica.Entry) any {
 	res := m.store.Apply(e.Data)
-	if res.Err == nil && leases.Concerns(res.Kind) && m.expirer.Applied(m.store, e.Data, e.Term, store.Time(m.c.millis())) && m.opened {
+	if res.Err == nil && leases.Concerns(res.Kind) &&
+		m.expirer.Applied(m.store, e.Data, e.Term, store.Time(m.c.millis())) && m.opened {
 		m.after(0, m.ward)
 	}
 	return res

@@ -51,7 +51,8 @@ func (k *witnessWorker) stepped(now diskless.Time) {
 	m.checkFence()
 }
 
-// remind wakes the witness worker if it has an action, and lets another voter lead if only that one reaches the witness.
+// remind wakes the witness worker if it has an action, and lets another voter lead if only that one reaches the
+// witness.
 func (k *witnessWorker) remind(now diskless.Time) {
 	if heir := k.rules.Heir(now); heir != 0 && k.member != nil {
 		k.w.count("leadership passed")

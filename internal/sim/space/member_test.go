@@ -150,11 +150,14 @@ func (w *world) start(on *machine) {
 		snapshot, err = m.log.OpenSnapshot(group, restored.Snapshot.Index)
 		w.check(err)
 	}
-	m.group, err = m.loop.Add(replica.GroupConfig{SnapshotBytes: logMax / 8 * 3 / scale, ChunkBytes: 4 << 10, Annex: m.disk, Footprint: m, Raft: raft.Config{
-		Group: group, Self: on.id, Boot: m.log.Boot(), LastBoot: m.log.LastBoot(), Incarnation: m.log.Incarnation(), Initial: w.initial.Clone(),
-		Found: len(w.machines) == 1, QuickStart: true, Heartbeat: 50 * raft.Millisecond, Seed: w.rand.Uint64(), MaxLogBytes: logMax / scale, MaxAppendBytes: (1 << 20) / scale, MakesRoom: store.MakesRoom,
-		Needs: func(command []byte) raft.Level { level, _ := store.Level(command); return raft.Level(level) },
-	}}, restored, snapshot, m, w.now)
+	m.group, err = m.loop.Add(replica.GroupConfig{SnapshotBytes: logMax / 8 * 3 / scale, ChunkBytes: 4 << 10,
+		Annex: m.disk, Footprint: m, Raft: raft.Config{
+			Group: group, Self: on.id, Boot: m.log.Boot(), LastBoot: m.log.LastBoot(),
+			Incarnation: m.log.Incarnation(), Initial: w.initial.Clone(),
+			Found: len(w.machines) == 1, QuickStart: true, Heartbeat: 50 * raft.Millisecond, Seed: w.rand.Uint64(),
+			MaxLogBytes: logMax / scale, MaxAppendBytes: (1 << 20) / scale, MakesRoom: store.MakesRoom,
+			Needs: func(command []byte) raft.Level { level, _ := store.Level(command); return raft.Level(level) },
+		}}, restored, snapshot, m, w.now)
 	w.check(err)
 	on.member = m
 	m.turn()

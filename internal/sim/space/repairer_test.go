@@ -42,7 +42,8 @@ func (m *member) wakeRepairer() {
 
 func (m *member) mend() {
 	status := m.group.Core().Status()
-	out := m.mending.repairer.Mend(replica.MendInput{Now: m.w.now, Status: &status, Received: m.mending.received, View: func(f func()) { f() }})
+	out := m.mending.repairer.Mend(replica.MendInput{Now: m.w.now, Status: &status, Received: m.mending.received,
+		View: func(f func()) { f() }})
 	m.mending.received, m.mending.at = nil, 0
 	m.loop.Mended(group, out.Send)
 	for _, n := range out.Notes {

@@ -68,7 +68,8 @@ func (a *app) nextRank() election.Rank {
 	return election.Rank{Ranked: true, Priority: a.w.rand.Int64N(3), Spread: a.w.rand.IntN(2) == 0}
 }
 
-// checkYield checks a master that gives way: the next candidate is preferred and has asked to preempt, and it does not happen too often.
+// checkYield checks a master that gives way: the next candidate is preferred and has asked to preempt, and it does not
+// happen too often.
 func (s *steward) checkYield(name string) {
 	queue := s.views[name].queues[name]
 	own, next := election.RankOf(queue[0].Key), election.RankOf(queue[1].Key)

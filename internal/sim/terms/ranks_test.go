@@ -18,7 +18,8 @@ func TestRanks_NeverTwo(t *testing.T) {
 }
 
 func TestRanks_NeverTwoOnRaft(t *testing.T) {
-	simulate(t, func(seed uint64) (Result, error) { return run(seed, true, true) }, "term", *raftTerms, "yielded", "preempt", "lapsed", "repeated")
+	simulate(t, func(seed uint64) (Result, error) { return run(seed, true, true) }, "term", *raftTerms, "yielded",
+		"preempt", "lapsed", "repeated")
 }
 
 // A story is a run without random faults.
@@ -295,7 +296,8 @@ func TestPriority_YieldsABoundedNumberOfTimes(t *testing.T) {
 			s.t.Fatalf("the master is %s after %v", s.master(), s.result)
 		}
 		preemptRequests := s.result["preempt"]
-		if s.wait(election.YieldsPeriod / s.cfg.TTL * 12 / 10); s.master() != "best" || s.result["preempt"]-preemptRequests > 20 {
+		if s.wait(election.YieldsPeriod / s.cfg.TTL * 12 / 10); s.master() != "best" ||
+			s.result["preempt"]-preemptRequests > 20 {
 			s.t.Fatalf("the master is %s after %d more requests to preempt", s.master(), s.result["preempt"]-preemptRequests)
 		}
 	})

@@ -17,7 +17,8 @@ func TestTree_IPv6NeedsItsLevel(t *testing.T) {
 		w.Request(&q)
 		q.Record = w.Bytes[4:]
 		for _, want := range []uint8{5, 6} {
-			command := EncodeTree(nil, &znode.Command{Verb: znode.Write, Owner: holder, Requests: []zkwire.Request{q}, NoIPv6: want == 5})
+			command := EncodeTree(nil, &znode.Command{Verb: znode.Write, Owner: holder, Requests: []zkwire.Request{q},
+				NoIPv6: want == 5})
 			s.Apply(command)
 			if level, _ := Level(command); level != want || Unknown(command) || s.Tree().HasIPv6() != (want == 6) {
 				t.Errorf("operation %d has the level %d, want %d; stored: %v", q.Op, level, want, s.Tree().HasIPv6())

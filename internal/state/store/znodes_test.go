@@ -22,7 +22,8 @@ func treeWrite(h znode.Owner, requests ...zkwire.Request) []byte {
 		w.Request(&requests[i])
 		requests[i].Record = w.Bytes[4:]
 	}
-	return EncodeTree(nil, &znode.Command{Verb: znode.Write, Owner: h, Time: 7, Who: []zkwire.Identity{{Scheme: "digest", ID: "a:b"}}, Requests: requests})
+	return EncodeTree(nil, &znode.Command{Verb: znode.Write, Owner: h, Time: 7,
+		Who: []zkwire.Identity{{Scheme: "digest", ID: "a:b"}}, Requests: requests})
 }
 
 func createNode(path string, flags int32) zkwire.Request {
@@ -70,7 +71,8 @@ func TestTree_ReplicasAgree(t *testing.T) {
 	for i := range 3000 {
 		id := 1 + r.Int64N(3)
 		session, exists := s.Tree().Session(id)
-		command := treeWrite(znode.Owner{Session: id, Attachment: session.Attachment}, randomNodeRequest(r, false), randomNodeRequest(r, false))
+		command := treeWrite(znode.Owner{Session: id, Attachment: session.Attachment}, randomNodeRequest(r, false),
+			randomNodeRequest(r, false))
 		switch {
 		case !exists:
 			command = sessionCommand(znode.Open, id)
@@ -197,7 +199,8 @@ func TestTree_SpareSessionInAFullStore(t *testing.T) {
 		spare bool
 		want  error
 	}{{false, ErrNoSpace}, {true, nil}} {
-		command := EncodeTree(nil, &znode.Command{Verb: znode.Open, Owner: znode.Owner{Session: 99}, Timeout: 4000, Spare: c.spare})
+		command := EncodeTree(nil, &znode.Command{Verb: znode.Open, Owner: znode.Owner{Session: 99}, Timeout: 4000,
+			Spare: c.spare})
 		if err := s.Apply(command).Err; err != c.want || MakesRoom(command) != c.spare {
 			t.Errorf("spare %v: %v, and it makes room: %v", c.spare, err, MakesRoom(command))
 		}

@@ -92,7 +92,8 @@ func TestLastCopy_IsPutDuringTheTransfer(t *testing.T) {
 func TestLastCopy_IsSuppliedAtOnce(t *testing.T) {
 	withLastCopy(t, func(t *testing.T, m, _ *member, id store.ValueID) {
 		request := raft.Message{From: 2, Value: &raft.Value{ID: id}}
-		out := m.NewRepairer().Mend(replica.MendInput{Now: 1, Status: &raft.Status{Self: 1}, Received: []raft.Message{request}, View: func(f func()) { f() }})
+		out := m.NewRepairer().Mend(replica.MendInput{Now: 1, Status: &raft.Status{Self: 1},
+			Received: []raft.Message{request}, View: func(f func()) { f() }})
 		if len(out.Send) != 1 || !id.Matches(out.Send[0].Value.Data) {
 			t.Errorf("it sends %d messages, and not the value", len(out.Send))
 		}

@@ -28,7 +28,8 @@ func TestMend_TakesOnlyAnIntactCopy(t *testing.T) {
 	repairer := m.NewRepairer()
 	for repaired, data := range [][]byte{wrong, intact} {
 		reply := raft.Message{From: 2, Value: &raft.Value{ID: id, Reply: true, Data: data}}
-		repairer.Mend(replica.MendInput{Now: 1, Status: &status, Received: []raft.Message{reply}, View: func(f func()) { f() }})
+		repairer.Mend(replica.MendInput{Now: 1, Status: &status, Received: []raft.Message{reply},
+			View: func(f func()) { f() }})
 		if h := m.Health(); h.Repaired != uint64(repaired) || h.Damaged != 1-repaired {
 			t.Fatalf("after answer %d: %+v", repaired+1, h)
 		}

@@ -118,7 +118,7 @@ func TestConn_NobodyBeforeTheHandshake(t *testing.T) {
 	c := k.conn(near, x509.ExtKeyUsageClientAuth, Member, nil)
 	done := make(chan error)
 	go func() { _, err := c.Read(make([]byte, 1)); done <- err }()
-	far.Write([]byte{22, 3, 1}) // the handshake has begun
+	_, _ = far.Write([]byte{22, 3, 1}) // the handshake has begun
 	if i := c.Identity(); i != (Identity{}) {
 		t.Fatalf("%v is there", i)
 	}

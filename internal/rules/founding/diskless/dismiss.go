@@ -1,6 +1,7 @@
 package diskless
 
-// dismissUnhealthy has one of a pair leave if it is unhealthy, even without a successor. It would hold up the other one.
+// dismissUnhealthy has one of a pair leave if it is unhealthy, even without a successor. It would hold up the other
+// one.
 func (n *Node) dismissUnhealthy(members []sitter) {
 	if len(members) != 2 {
 		return

@@ -107,7 +107,8 @@ func (o *PeerTable) called(reply Reply) {
 	}
 }
 
-// Observe records the state of the member. The caller does so before each other call, and whenever that state has changed.
+// Observe records the state of the member. The caller does so before each other call, and whenever that state has
+// changed.
 func (n *Node) Observe(now Time, m Local) {
 	n.Member, n.Revision = m, max(n.Revision, m.Revision)
 	n.source.Observed(now)
@@ -134,12 +135,16 @@ func (n *Node) Observe(now Time, m Local) {
 		n.gathered(now) && !slices.ContainsFunc(m.Config.Voters, unheard)
 	maps.DeleteFunc(n.PeerTable.Reports, func(_ CandidateID, r *Report) bool { return now-r.Last > ContactMax })
 	maps.DeleteFunc(n.PeerTable.Unreached, func(addr, _ string) bool { return !n.PeerTable.knows(now, addr) })
-	maps.DeleteFunc(n.PeerTable.added, func(id raft.NodeID, _ Time) bool { _, member := m.Config.Member(id); return !member })
+	maps.DeleteFunc(n.PeerTable.added, func(id raft.NodeID, _ Time) bool {
+		_, member := m.Config.Member(id)
+		return !member
+	})
 	for _, x := range m.Config.Members {
 		n.PeerTable.added[x.ID] = cmp.Or(n.PeerTable.added[x.ID], now)
 	}
 	old := &n.view
-	same := old.Cluster == m.Cluster && old.Term == m.Term && slices.Equal(old.Config.Voters, m.Config.Voters) && slices.Equal(old.Config.Learners, m.Config.Learners)
+	same := old.Cluster == m.Cluster && old.Term == m.Term && slices.Equal(old.Config.Voters, m.Config.Voters) &&
+		slices.Equal(old.Config.Learners, m.Config.Learners)
 	if committed && !same {
 		policy := n.source.Policy()
 		v := View{
@@ -206,8 +211,9 @@ func (n *Node) sitters(now Time) (all []sitter) {
 		}
 	}
 	all = append(all, sitter{
-		id: m.Self, votes: true, desiredRole: desiredRoleOf(n.DesiredRole, n.Ailment != ""), overdue: mustGo(now, n.PeerTable.Leaving),
-		place: n.place(), placed: true,
+		id: m.Self, votes: true, desiredRole: desiredRoleOf(n.DesiredRole, n.Ailment != ""),
+		overdue: mustGo(now, n.PeerTable.Leaving),
+		place:   n.place(), placed: true,
 	})
 	if policy.DropsUnhealthy {
 		n.dismissUnhealthy(all)

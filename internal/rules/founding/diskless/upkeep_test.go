@@ -52,7 +52,8 @@ func TestUpkeep(t *testing.T) {
 		for k, word := range strings.Fields(c.members) {
 			word, overdue := strings.CutSuffix(word, "!")
 			desiredRole := map[string]DesiredRole{"r": Retire, "x": Leave}[word[1:]]
-			members = append(members, sitter{id: raft.NodeID(k + 1), votes: word[0] == 'v', caughtUp: word[0] == 'c', silent: word[1:] == "?", desiredRole: desiredRole, overdue: overdue})
+			members = append(members, sitter{id: raft.NodeID(k + 1), votes: word[0] == 'v', caughtUp: word[0] == 'c',
+				silent: word[1:] == "?", desiredRole: desiredRole, overdue: overdue})
 		}
 		var got []string
 		verbs := map[raft.ChangeKind]string{raft.ChangeAddLearner: "add", raft.ChangePromote: "promote", raft.ChangeRemove: "remove"}
