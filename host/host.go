@@ -268,7 +268,7 @@ func (h *Host) addGroup() error {
 	if m, ok := h.cfg.StateMachine.(shrinker); ok {
 		cfg.Shrinks = m.Shrinks
 	}
-	if m, ok := h.cfg.StateMachine.(quartered); ok {
+	if m, ok := h.cfg.StateMachine.(sized); ok {
 		cfg.Footprint = m.Footprint()
 	}
 	h.annex = annexOf(h.cfg.StateMachine)

@@ -89,8 +89,8 @@ func (h *Host) restsOfPreparer() func() bool {
 // A shrinker is a state machine with a replica.GroupConfig.Shrinks.
 type shrinker interface{ Shrinks(command []byte) bool }
 
-// A quartered state machine has a replica.GroupConfig.Footprint.
-type quartered interface{ Footprint() replica.Footprint }
+// A sized state machine has a replica.GroupConfig.Footprint.
+type sized interface{ Footprint() replica.Footprint }
 
 // saving counts what is written, and rests while nothing waits for the snapshot. It fails once the Host
 // is stopping, so that Stop does not wait for a large snapshot.

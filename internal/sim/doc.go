@@ -35,7 +35,7 @@
 // plan.go and storm.go (what goes wrong), witness.go (what must hold), then settle.go (what
 // must hold in the end); story.go and player.go.
 //
-// Linearizability of the clients' histories is checked by package internal/sim/check, which needs
+// Linearizability of the clients' histories is checked by package sim/check, which needs
 // goroutines and porcupine and runs many seeds at once. It is a separate package so that a
 // browser need not link it. test/mutants plants faults into the tree and shows that seeds
 // and stories find them.

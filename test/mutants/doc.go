@@ -1,7 +1,7 @@
 // Package mutants tests the tests: it plants faults, one at a time, and shows that each is
 // found.
 //
-// A mutant is a patch, test/mutants/WING/NAME.patch, where LAYER is the layer of the first file that
+// A mutant is a patch, test/mutants/LAYER/NAME.patch, where LAYER is the layer of the first file that
 // it changes; see ARCHITECTURE.md. Its head describes the fault, says which case,
 // guarantee or report about another implementation suggested it, and names the check that
 // finds it:

@@ -10,7 +10,7 @@ import (
 	"veche/raft"
 )
 
-// Footprint are the memory and the disk of a state machine whose size package capacity limits. The methods
+// A Footprint is the memory and the disk of a state machine whose size package capacity limits. The methods
 // must be quick. Takes is called by the Applier, and the others by the Loop or the Applier.
 type Footprint interface {
 	// Room returns the member's report.

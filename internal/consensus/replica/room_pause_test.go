@@ -8,7 +8,7 @@ import (
 	"veche/raft"
 )
 
-// footprint have room for all commands but one.
+// footprint has room for all commands but one.
 type footprint struct {
 	refused  string
 	logLimit int64
@@ -24,8 +24,8 @@ func (q *footprint) Disk(bool) (logLimit, spare int64, tidies bool) {
 	return q.logLimit, 1 << 30, false
 }
 
-// quartered returns a cluster of three whose members report their room, and a follower of it.
-func quartered(t *testing.T) (*world, *node) {
+// sized returns a cluster of three whose members report their room, and a follower of it.
+func sized(t *testing.T) (*world, *node) {
 	w := newWorld(t, 3, func(c *GroupConfig) { c.Footprint, c.Raft.Level = new(footprint), raft.LevelNow })
 	f := w.follower()
 	w.run(raft.Second, nil)
@@ -49,7 +49,7 @@ func (w *world) pauseAt(n *node, command string) {
 // Goal: a member that pauses forgets the reads that it refuses, so that the host can use their requests again.
 // Method: the read waits for its index. Once the member has room again, its request is that of a command.
 func TestPause_EndsAReadOnce(t *testing.T) {
-	w, f := quartered(t)
+	w, f := sized(t)
 	w.drop = func(m *raft.Message) bool { return m.Kind == raft.KindReadIndex }
 	a := w.read(f)
 	f.refuse("large")
@@ -77,7 +77,7 @@ func TestPause_EndsAReadOnce(t *testing.T) {
 // Goal: a member whose way through the log leads over a state that is too large returns by a snapshot.
 // Method: it never has room for one command, although the leader's state fits.
 func TestPause_EndsByASnapshot(t *testing.T) {
-	w, f := quartered(t)
+	w, f := sized(t)
 	f.refuse("large")
 	w.pauseAt(f, "large")
 	w.end(w.propose(w.leader(), "delete"))
@@ -90,7 +90,7 @@ func TestPause_EndsByASnapshot(t *testing.T) {
 // Goal: a member whose log is full of the entries that waited in a pause cuts that log, and takes further ones.
 // Method: it saves a snapshot during the pause, which cannot include them. Its disk then allows only a small log.
 func TestPause_SnapshotFollowsForTheEntriesThatWaited(t *testing.T) {
-	w, f := quartered(t)
+	w, f := sized(t)
 	large := strings.Repeat("large", 2000)
 	f.refuse(large)
 	w.pauseAt(f, large)
@@ -121,7 +121,7 @@ func (d damaged) Apply(e Entry) any {
 
 // Goal: a member that never gets a damaged value passes its entry by the snapshot of another member.
 func TestPause_ForDamageEndsByALeap(t *testing.T) {
-	w, f := quartered(t)
+	w, f := sized(t)
 	f.group.Applier().machine = damaged{f.sm, "compare"}
 	w.pauseAt(f, "compare")
 	if !w.run(5*raft.Second, func() bool { return !f.group.NoRoom() }) {

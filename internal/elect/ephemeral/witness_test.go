@@ -328,7 +328,7 @@ func TestWitness_SharesTheLeaseWithAnotherElection(t *testing.T) {
 	})
 }
 
-// Goal: a founder whose claim succeeds after it has given that up does not wait out itself.
+// Goal: a founder whose claim succeeds after it has given that up does not wait for itself.
 func TestWitness_LateClaimCostsNoTimeout(t *testing.T) {
 	withWitness(t, 1, func(w *workload, pods []*testbed.Member) {
 		pods[0].Kill()

@@ -188,7 +188,7 @@ func TestClient_PausesForABusyServer(t *testing.T) {
 	})
 }
 
-// Goal: a server that is unavailable gets its pause too, and a long one from a client that has the timeout.
+// Goal: a server that is unavailable gets its pause too, and a long one from a client that can wait that long.
 func TestClient_PausesForAnUnavailableServer(t *testing.T) {
 	inPod(t, func(s *scene) {
 		s.client.Timeout = time.Minute

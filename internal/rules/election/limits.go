@@ -78,7 +78,7 @@ const (
 	entersMin, entersFirst, entersMax = 2, 4, 32
 	// slowAnswersMax is for how many slow answers a new lease stays unproven. The service may only be far away.
 	slowAnswersMax = 4
-	// asksMax is how many unanswered asks a Deadlines remembers. Older ones would give no validity.
+	// asksMax is how many unanswered asks Deadlines remembers. Older ones would give no validity.
 	asksMax = 1024
 	// localLease is the TTL of a local steward's lease: ten years.
 	localLease = 3650 * 24 * 3_600_000 * Millisecond

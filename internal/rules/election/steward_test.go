@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// Package internal/sim/terms tests the rules under faults. These are the exact times, and those of a command.
+// Package sim/terms tests the rules under faults. These are the exact times, and those of a command.
 
 const ms = Millisecond
 

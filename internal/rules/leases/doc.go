@@ -18,7 +18,7 @@
 // at its predecessor, a new leader spares the kept leases. It does not if that one has spared them too, less than a TTL
 // ago. So at most two elections lengthen a lease.
 //
-// The package has no clock, lock or goroutine. Package internal/sim/terms runs it on real Raft.
+// The package has no clock, lock or goroutine. Package sim/terms runs it on real Raft.
 //
 // Start reading with expirer.go.
 package leases

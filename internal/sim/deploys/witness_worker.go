@@ -6,10 +6,10 @@ import (
 	"veche/internal/rules/founding/witness"
 )
 
-// The times of ephemeral.witness worker.
+// The times of ephemeral.witnessWorker.
 const actionCheckEvery, actionPauseMax, changeMax = 50 * millisecond, second, 2 * second
 
-// witnessWorker does what a candidate has to do with its witness. Its methods follow those of ephemeral.witness worker.
+// witnessWorker does what a candidate has to do with its witness. Its methods follow those of ephemeral.witnessWorker.
 type witnessWorker struct {
 	*candidate
 	version string // of its latest read or write

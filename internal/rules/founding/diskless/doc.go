@@ -18,7 +18,7 @@
 // The package never decides when a cluster may be founded, or which one is this deployment's. That takes evidence
 // from outside, a Source. Package witness has one.
 //
-// Start reading with node.go and source.go. Package internal/sim/deploys runs Nodes on real Raft, and package
+// Start reading with node.go and source.go. Package sim/deploys runs Nodes on real Raft, and package
 // ephemeral runs one on a machine.
 //
 // # Reasons

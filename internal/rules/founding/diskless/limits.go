@@ -27,7 +27,7 @@ const (
 	Timeout Time = 10_000
 	// restTime is how long a candidate whose member has failed does not run another one.
 	restTime Time = 10_000
-	// A candidate that has lost a Seat is BackingOff for backoffMin, and four times as long after each further loss, up
+	// A candidate that has lost a Seat backs off for backoffMin, and four times as long after each further loss, up
 	// to backoffMax.
 	backoffMin, backoffMax Time = 30_000, 8 * 3_600_000
 	// huddleMax is for how long a majority on one machine may be a step of a deploy, once the newcomers may vote.

@@ -97,7 +97,7 @@ func TestGain_LowersTheSum(t *testing.T) {
 	}
 }
 
-// Goal: a candidate that keeps losing its Seat is BackingOff for longer each time.
+// Goal: a candidate that keeps losing its Seat backs off for longer each time.
 func TestVoteBackoff_Grows(t *testing.T) {
 	n, now := voterAt("a", 11), present
 	for _, span := range []Time{backoffMin, 4 * backoffMin, 16 * backoffMin} {

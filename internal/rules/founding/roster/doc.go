@@ -13,7 +13,7 @@
 //  4. Evidence shortens that wait. A founder reads the Roster, may list the pods, and then asks their candidates.
 //     That is a Survey. A voter is gone if its port in its pod answers with another id. It pledges itself by ending its
 //     member and taking a new id. No recorded set of voters may have a majority left, and no pair either voter.
-//  5. A blank Roster says nothing about the voters. Only a leader with Cover fills it again. A founder waits out it,
+//  5. A blank Roster says nothing about the voters. Only a leader with Cover fills it again. A founder waits it out,
 //     unless each pod that may have a steward has ended, or answers without a seat.
 //  6. The witness is the third vote of a pair; see Roster.Secede.
 //

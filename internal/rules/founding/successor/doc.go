@@ -1,5 +1,5 @@
 // Package successor holds the rules for a cluster that takes the place of another one: by a restore,
-// by a recovery, or because its voters have all lost their disks. It is pure, and package internal/sim/terms
+// by a recovery, or because its voters have all lost their disks. It is pure, and package sim/terms
 // runs it.
 //
 //	identity.go  a restored cluster is known as a successor, and an accidental one gives way
