@@ -6,11 +6,9 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"time"
 
 	"veche"
-	"veche/internal/sys/secure"
 )
 
 // One member is a cluster as well, of which little can fail. With three of them, each in a
@@ -38,38 +36,15 @@ func ExampleNode_Lead() {
 	// the job ended with <nil>
 }
 
-// Members encrypt what they send, and refuse all others, if they have keys. The command "veche certs
-// a=127.0.0.1" makes such a directory; a program can do it as well.
+// Members encrypt what they send, and refuse all others, if they have keys. The command
+// "veche certs a=10.0.0.1 b=10.0.0.2 c=10.0.0.3" makes a directory with the keys of each member.
 func ExampleConfig_TLS() {
-	dir, err := os.MkdirTemp("", "veche-example-")
+	members := map[string]string{"a": "10.0.0.1:7000", "b": "10.0.0.2:7000", "c": "10.0.0.3:7000"}
+	n, err := veche.Open("a.veche", "a", members, nil, veche.Config{TLS: "certs/a"})
 	if err != nil {
 		panic(err)
 	}
-	defer os.RemoveAll(dir)
-	authority, ca, err := secure.NewAuthority("example", 24*time.Hour)
-	if err != nil {
-		panic(err)
-	}
-	pair, err := authority.Issue(secure.Identity{Cluster: "example", Role: secure.Member, Name: "a"}, nil, time.Hour)
-	if err != nil {
-		panic(err)
-	}
-	for name, data := range map[string][]byte{"ca.crt": ca.Cert, "tls.crt": pair.Cert, "tls.key": pair.Key} {
-		if err := os.WriteFile(filepath.Join(dir, name), data, 0o600); err != nil {
-			panic(err)
-		}
-	}
-
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	n, err := veche.Open(filepath.Join(dir, "data"), "a", map[string]string{"a": "127.0.0.1:0"}, nil,
-		veche.Config{TLS: dir, Found: true, Logger: slog.New(slog.DiscardHandler)})
-	if err != nil {
-		panic(err)
-	}
-	defer n.Close(ctx)
-	fmt.Println(n.Members()[0].Name)
-	// Output: a
+	defer n.Close(context.Background())
 }
 
 // register is a state machine with one value.

@@ -51,6 +51,9 @@ func TestLayers_ImportOnlyDownwards(t *testing.T) {
 		}
 		for _, im := range f.ast.Imports {
 			dir, ours := folderOf(strings.Trim(im.Path.Value, `"`))
+			if ours && isWithin(dir, "internal") && path.Base(f.path) == "example_test.go" && !isWithin(f.dir, "internal") {
+				t.Errorf("%s imports %s, which a user's copy of it could not", f.path, im.Path.Value)
+			}
 			if !ours || f.test {
 				continue
 			}
