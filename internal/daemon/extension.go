@@ -11,24 +11,24 @@ import (
 // An Extension is what a program adds to the Member that it runs inside itself, as veche elect does for its voter.
 // The methods that the transport and the host call may run at the same time, and must not block.
 type Extension interface {
-	// Prepare is called once the log is read. It may have the files set aside and the start begun anew.
+	// Prepare is called once the log is read. With startOver, the files are set aside, and the start is repeated.
 	Prepare(Disk) (startOver bool, err error)
 	// Filter returns what receives Raft's messages in place of receive.
 	Filter(receive func([]raft.Message)) func([]raft.Message)
-	// PeerClients returns transport.Config.Clients.
+	// PeerClients returns what serves clients that connect to the peer port, or nil to refuse them.
 	PeerClients() func(context.Context, net.Conn, []byte)
 	// Wrap returns the node that the server uses.
 	Wrap(*Node) service.Node
 	// Tasks returns the work that goes on until the member leaves.
 	Tasks() []func(context.Context)
-	// Closing is called before the server is drained, and its result afterwards.
+	// Closing is called before the server is drained, and the function that it returns after that.
 	Closing() (closed func())
 
 	// Event is called for each event of the core.
 	Event(raft.Event)
 	// PeerUp is called when a process of another member has connected.
 	PeerUp(raft.NodeID)
-	// Sought is called when a member of a cluster dials this server while that belongs to none.
+	// Sought is called when this server has no cluster yet, and a member of an existing one dials it.
 	Sought(addr string)
 	// Foreign is called when a member of another cluster dials. If it returns true, the extension
 	// decides whether to call DialedByAnother.
@@ -36,7 +36,7 @@ type Extension interface {
 
 	// Obstacle returns what keeps the member from a cluster, if the extension knows better than the host, or "".
 	Obstacle() string
-	// Answers reports whether a founder that Raft still awaits is known to run.
+	// Answers reports whether the extension has reached another founder. Messages then do not call it missing.
 	Answers(name string) bool
 }
 

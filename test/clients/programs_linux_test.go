@@ -101,7 +101,7 @@ func endPrograms(
 			fault(m)
 			successor.MustExit(0)
 			if name == "both killed" {
-				m.log.Await("veche elect has died, so all programs of the term", `"job"`)
+				m.log.Await("(veche elect) has died, so all programs of the term", `"job"`)
 			}
 			if line, killed := kills[name]; killed {
 				w.Overlap()

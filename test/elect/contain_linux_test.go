@@ -133,7 +133,7 @@ func TestContain_NoWorkerRunsBesideTheSuccessor(t *testing.T) {
 				s.succeed(w)
 				s.awaitGone(v.watchdog)
 				if name == "every veche killed" || name == "watchdog, then both" {
-					a.Log.Await("veche elect has died", `the term 2 of the election "job"`, "SIGTERM")
+					a.Log.Await("(veche elect) has died", `the term 2 of the election "job"`, "SIGTERM")
 				}
 				if _, err := os.Stat(cgroup); err == nil {
 					t.Errorf("the cgroup %s is left", cgroup)

@@ -25,8 +25,8 @@
 //
 // Every command is stamped by the member that accepts it: (member, boot, sequence). Until
 // it has ended, it is sent again to each new leader with the same stamp. The session table,
-// which is replicated with the state machine, applies only commands that are later than all
-// before of the same member. So a command survives a crash of the leader and is applied
+// which is replicated with the state machine, applies a command only if it is later than the
+// last one of its member. So a command survives a crash of the leader and is applied
 // exactly once, and the commands of a member are applied in their order.
 //
 // Members that have applied the same entries compare digests of their data; see digest.go.
@@ -38,9 +38,6 @@
 // committed), apply.go and duplicates.go (exactly once).
 //
 // # Applying entries
-//
-// Each write is applied once. The member that accepts a write stamps it with a sequence number, and sends it again to
-// each new leader. A replicated table drops repeats (duplicates.go).
 //
 // Replicas compare digests of their log and state four times a second, since Raft itself does not notice when they
 // diverge. A member that differs from a majority stops. The hash, XXH64, detects only accidents, and is part of the

@@ -23,6 +23,7 @@ func RefuseZooKeeperData(dir, name string) error {
 		to = abs
 	}
 	return cli.Usagef("the data directory %s is one of ZooKeeper; nothing was changed. Stop all its members, import it into another directory, and start with that:\n"+
-		"  veche restore %s --name %s --data-dir %s\nFor several members, add --initial-cluster; see docs/operate/migrating.md#from-zookeeper",
+		"  veche restore %s --name %s --data-dir %s\n"+
+		"For several members, add --initial-cluster; see docs/operate/migrating.md#from-zookeeper",
 		dir, cli.Word(dir), name, cli.Word(to+".veche"))
 }

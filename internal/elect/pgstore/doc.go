@@ -1,8 +1,8 @@
 // Package pgstore holds the elections of a steward in one table of PostgreSQL, as --store asks. Each candidate is only
 // a client of the database.
 //
-// All requests of a client go over one connection, one after the other. Each is a transaction, and each answer has a
-// header for the rules of package table.
+// All requests of a client go over one connection, one after the other. Each is a transaction, and each answer also
+// has the server's identity, date and revision, by which package table notices failovers and lost commits.
 //
 // It must never put a user's text into a statement unencoded, or repeat a put that may have taken effect.
 //

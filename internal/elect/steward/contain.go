@@ -101,7 +101,8 @@ func noteTerm(w *process.Watchdog, mark process.Mark, election string, token int
 	case token == 0:
 		w.Note(mark, "")
 	default:
-		w.Note(mark, fmt.Sprintf("veche: veche elect has died, so all programs of the term %d of the election %.200q "+
-			"were killed; stop it with SIGTERM instead, and raise --ttl if it was paused", token, election))
+		w.Note(mark, fmt.Sprintf("veche: the steward (veche elect) has died, so all programs of the term %d of the "+
+			"election %.200q were killed; stop it or its application with SIGTERM, not SIGKILL, "+
+			"and raise --ttl if it was paused", token, election))
 	}
 }

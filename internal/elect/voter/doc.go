@@ -1,9 +1,11 @@
 // Package voter runs a server inside veche elect. It extends a member of package daemon in one of two ways:
 //
-//	embed.go  a voter that keeps its disk, with --peers or --join; listed.go names the files for the list
-//	seat.go   the voter of an ephemeral candidate, whose cluster a witness guards
+//	embed.go  a voter that keeps its disk, with --peers or --join
+//	seat.go   the voter of a pod without a disk, with --witness; seat_roster.go and seat_witness.go continue it
 //
-// local.go is a cluster of one in memory, for --local.
+// local.go is a cluster of one in memory, for --local. transfer.go moves Raft's leadership away from a master, and
+// shared_port.go and lanes.go serve the steward. Most other files follow the list in --peers, and listed.go
+// introduces those.
 //
 // It must never give out a token before the cluster has passed those of its predecessors; see opening.go.
 //
@@ -21,13 +23,13 @@
 //   - The steward's elections have as many masters as there are voters.
 //   - The steward seems to take short locks, for which a move costs more than it saves. Once it has released a term
 //     that lasted at most a minute, later terms must first last twice as long.
-//   - The master is in a process that shares the voter and does not hold it.
+//   - The master is in a secondary process, which uses the voter of another one.
 //
 // # What the peer port of a voter exposes
 //
 // A voter of veche elect with a disk serves every client that has a member's keys at its peer port, or without TLS
 // anyone who reaches it. It forwards their requests with its own certificate, so an audit line that names the voter
-// may stem from any member. Without TLS, anyone who reaches a lone founder can pose as an earlier cluster, and so
-// stop it. Anyone who reaches a candidate with a witness can ask whether it is ready, and can have up to 64
+// may stem from any member. Without TLS, anyone who reaches a lone founder can pose as an earlier cluster, which
+// stops that founder. Anyone who reaches a candidate with a witness can ask whether it is ready, and can have up to 64
 // connections forwarded to the leader, which checks the keys.
 package voter
