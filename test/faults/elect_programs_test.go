@@ -45,7 +45,11 @@ func playCommand(journal, candidate string) {
 
 // playApplication runs jobs that ignore their context, and so use their terms to the last moment.
 func playApplication(journal, candidate string, flags []string) {
-	s, err := elect.Start(elect.Config{Args: flags, Overdue: func() {}}) // only Valid is to guard them
+	cfg := elect.Config{Args: flags, Overdue: func() {}} // only Valid is to guard them
+	if slices.Contains(flags, "--spread") {              // by default, the terms of the first minute are not logged
+		cfg.Args, cfg.Stderr = append(flags, "--log-level=debug"), os.Stderr
+	}
+	s, err := elect.Start(cfg)
 	if err != nil {
 		log.Fatal(err)
 	}
