@@ -103,7 +103,7 @@ func (r *trial) build(c check, own map[string]string) (string, error) {
 			return "", err
 		}
 	}
-	overlay, err := writeOverlay(r.root, dir, files)
+	overlay, err := writeOverlay(dir, files)
 	if err != nil {
 		return "", err
 	}
@@ -115,13 +115,26 @@ func (r *trial) build(c check, own map[string]string) (string, error) {
 		}
 		args = []string{"test", "-c", "-vet=off", tags}
 	}
-	cmd := exec.Command("go", append(args, "-trimpath", "-buildvcs=false", "-gcflags=./...=-dwarf=false", "-ldflags=-s -w",
-		"-overlay", overlay, "-o", program, "./"+c.program)...)
+	if c.program == programTests {
+		if err := r.compile([]string{"build"}, overlay, filepath.Join(dir, "veche"), "cmd/veche"); err != nil {
+			return "", err
+		}
+	}
+	return program, r.compile(args, overlay, program, c.program)
+}
+
+// programTests is the package whose tests run the program veche, so that must have the mutants too.
+const programTests = "test/elect"
+
+// compile runs the go command with args, and writes the program of a package to a path.
+func (r *trial) compile(args []string, overlay, path, pkg string) error {
+	args = append(args, "-trimpath", "-buildvcs=false", "-gcflags=./...=-dwarf=false", "-ldflags=-s -w")
+	cmd := exec.Command("go", append(args, "-overlay", overlay, "-o", path, "./"+pkg)...)
 	cmd.Dir, cmd.Env = r.root, append(os.Environ(), "CGO_ENABLED=0", "GOGC=off", "GOMEMLIMIT=768MiB")
 	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("%s does not build: %w\n%s", c.program, err, out)
+		return fmt.Errorf("%s does not build: %w\n%s", pkg, err, out)
 	}
-	return program, nil
+	return nil
 }
 
 // patched returns the old and the new text of each file that m changes.
@@ -166,13 +179,9 @@ func (r *trial) dropOtherTests(c check, files map[string]string) error {
 }
 
 // writeOverlay writes files to dir, and returns the argument of go build -overlay.
-func writeOverlay(root, dir string, files map[string]string) (string, error) {
+func writeOverlay(dir string, files map[string]string) (string, error) {
 	replace := map[string]string{}
 	for name, text := range files {
-		name, err := filepath.Abs(filepath.Join(root, name))
-		if err != nil {
-			return "", err
-		}
 		replace[name] = filepath.Join(dir, strconv.Itoa(len(replace)))
 		if err := os.WriteFile(replace[name], []byte(text), 0o600); err != nil {
 			return "", err
@@ -193,9 +202,8 @@ func (r *trial) run(c check, path, mutant string) (failure string, err error) {
 	if strings.HasPrefix(c.program, "internal/sim") || c.layer == Story {
 		program.env = append(program.env, "GOGC=400") // as in make test: their heaps are small
 	}
-	if c.program == "test/elect" { // its tests build the program, which must have the same files
-		overlay := filepath.Join(filepath.Dir(path), "overlay.json")
-		program.env = append(program.env, "VECHE_PROGRAMS=", "GOFLAGS="+os.Getenv("GOFLAGS")+" '-overlay="+overlay+"'")
+	if c.program == programTests {
+		program.env = append(program.env, "VECHE_PROGRAMS="+filepath.Dir(path))
 	}
 	switch c.layer {
 	case Unit:
