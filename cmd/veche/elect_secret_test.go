@@ -93,9 +93,9 @@ func TestSecret_StandsForCertificates(t *testing.T) {
 	})
 }
 
-// Goal: the secret changes by the steps of docs/elect/voters.md, and the master keeps its term. Method: a and a secondary
-// candidate follow a file, while b and c are restarted with other secrets. Then only a and c run, so both must accept
-// the new secret.
+// Goal: the secret changes by the steps of docs/elect/voters.md, and the master keeps its term. Method: a and a
+// secondary candidate follow a file, while b and c are restarted with other secrets. Then only a and c run, so both
+// must accept the new secret.
 func TestSecret_ChangesUnderAMaster(t *testing.T) {
 	testenv.Long(t)
 	t.Parallel()
