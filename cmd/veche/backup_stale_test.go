@@ -110,7 +110,7 @@ func TestBackup_LastMemberServesEtcdsClient(t *testing.T) {
 	}
 }
 
-// Goal: a backup waits out a short outage and is not stale then, and a member without data gives none.
+// Goal: a backup waits out a short outage and is not stale then, and a member without data refuses it.
 func TestBackup_IsStaleOnlyAsALastResort(t *testing.T) {
 	t.Parallel()
 	testbed.Virtual(t, 3, func(c *testbed.Cluster) {

@@ -1,5 +1,5 @@
 // Package progress judges the members of a cluster by how long work has waited at them. It is pure: package host
-// gives a Monitor the Facts of its member, and exchanges its reports with the others.
+// passes its member's Facts to a Monitor, and exchanges the Monitor's reports with the other members.
 //
 // All times are parts of the timeout, which is two seconds unless elections take long.
 //
@@ -70,7 +70,7 @@
 //
 // A restarted member does not hold back its greeting, as etcd does. The last survivor could then give no backup.
 //
-// A client that comes back waits for gRPC's greeting. etcd's Go client returns to every address, and gives up after
+// A client that reconnects waits for gRPC's greeting. etcd's Go client retries every address, and fails after
 // 100 refusals. While the greeting is held back, it uses its other addresses, or waits if it has none. The hold begins
 // at 250 ms, since a balancer may choose better next time, and grows to 15 s. It applies only to the next connection
 // from that client's address, so operators do not wait.

@@ -33,7 +33,7 @@ func (j *Monitor) noteLeadership(f *Facts, passed raft.Duration) {
 
 // stalledLeadership returns Verdict.StalledReign. A follower has it ready, since it may be elected between two looks.
 //
-// A leader whose disk stalls cannot serve renewals, so its successor gives the client leases more time. That must not
+// A leader whose disk stalls cannot serve renewals, so its successor extends the client leases. That must not
 // go on for ever if each leader stalls in turn, so the result says how long the stalled leader has had for the leases:
 //
 //   - Its work has hardly waited, or it has not been heard: 0, for no stall.

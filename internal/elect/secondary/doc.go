@@ -10,8 +10,8 @@
 //
 // # Reasons
 //
-// The peer port decides which process runs the candidate. The kernel gives it to one process, and frees it however
-// that ends. So to the rules of founding, a change of that process is an ordinary restart. The cost is that the
+// The peer port decides which process runs the candidate. Only one process can bind it, and the kernel frees it at
+// any exit. So to the rules of founding, a change of that process is an ordinary restart. The cost is that the
 // cluster of a sole ephemeral voter ends with that process.
 //
 // The other processes find no cluster by themselves, since a second candidate at one address would confuse the
