@@ -278,6 +278,10 @@ const statusColumns = 16
 
 var statusOwn = []int{1, 3, 4, 5, 6, 7, 8, 10, 11, 12}
 
+// jsonLines gives each field its own line. The lines of an object are the same wherever it stands in its array, so
+// that they can be sorted.
+var jsonLines = strings.NewReplacer(`,"`, ",\n\"", "[{", "[\n{", "},{", "}\n{", "}]", "}\n]")
+
 // normal masks what is not comparable, sorts the fields of JSON objects, one a
 // line, and evens out the widths of tables.
 func normal(s string) string {
@@ -290,7 +294,7 @@ func normal(s string) string {
 			e := json.NewEncoder(&b)
 			e.SetEscapeHTML(false)
 			e.Encode(v)
-			s = strings.ReplaceAll(b.String(), ",\"", ",\n\"")
+			s = jsonLines.Replace(b.String())
 		}
 	}
 	for _, m := range masks {

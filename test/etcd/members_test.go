@@ -224,3 +224,23 @@ func (c *cluster) add(t *testing.T) {
 func (c *cluster) named(t *testing.T, name string) bool {
 	return slices.ContainsFunc(c.list(t), func(m member) bool { return m.Name == name })
 }
+
+// Goal: it does not matter which member has the highest id, and so stands last in a list. Ids are as good as random.
+func TestCompare_IgnoresOnlyTheOrderOfMembers(t *testing.T) {
+	t.Parallel()
+	const (
+		voter   = `{"ID":1,"name":"n1","peerURLs":["http://127.0.0.1:1"]}`
+		learner = `{"ID":2,"isLearner":true,"peerURLs":["http://127.0.0.2:1"]}`
+		moved   = `{"ID":2,"isLearner":true,"peerURLs":["http://127.0.0.2:2"]}`
+	)
+	list := func(members ...string) answer { return answer{out: `{"members":[` + strings.Join(members, ",") + `]}`} }
+	if differ := compare(list(voter, learner), list(learner, voter), true); differ != "" {
+		t.Error(differ)
+	}
+	if compare(list(voter, learner), list(learner, voter), false) == "" {
+		t.Error("the order is ignored where it counts")
+	}
+	if compare(list(voter, learner), list(moved, voter), true) == "" {
+		t.Error("another URL is ignored")
+	}
+}
