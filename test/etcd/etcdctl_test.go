@@ -278,8 +278,8 @@ const statusColumns = 16
 
 var statusOwn = []int{1, 3, 4, 5, 6, 7, 8, 10, 11, 12}
 
-// jsonLines gives each field its own line. The lines of an object are the same wherever it stands in its array, so
-// that they can be sorted.
+// jsonLines splits compact JSON into one field per line. It also separates objects from the brackets and commas of
+// their array, so that the sorted lines do not depend on the order of the elements.
 var jsonLines = strings.NewReplacer(`,"`, ",\n\"", "[{", "[\n{", "},{", "}\n{", "}]", "}\n]")
 
 // normal masks what is not comparable, sorts the fields of JSON objects, one a
