@@ -9,9 +9,6 @@ import (
 	"time"
 )
 
-// Copy starts an independent server from a base backup of this one. The caller must close it.
-func (s *Server) Copy(c Config) (*Server, error) { return newServer(c, s.backup()) }
-
 // Standby starts a synchronous standby, for which commits wait from then on. The caller must close it.
 func (s *Server) Standby(c Config) (*Server, error) {
 	c.Settings = append(slices.Clip(c.Settings), "cluster_name=standby")

@@ -1,7 +1,6 @@
 package electcmd
 
 import (
-	"cmp"
 	"os"
 	"slices"
 	"strings"
@@ -58,29 +57,15 @@ func (e *electCall) checkStore(fs *pflag.FlagSet) (used bool, err error) {
 	if !fs.Changed("ttl") {
 		e.TTL = pgstore.DefaultTTL
 	}
-	err = cmp.Or(e.checkFormerWitness(fs), e.checkClient())
+	err = e.checkClient()
 	e.setName(fs)
 	e.Store = e.openStore
 	return true, err
 }
 
-// checkFormerWitness finds the name that the candidate would have with a witness.
-func (e *electCall) checkFormerWitness(fs *pflag.FlagSet) error {
-	w := &e.witness
-	if !fs.Changed("witness-name") {
-		if w.name = e.getenv(witnessNameVariable); w.name == "" && postgres.CheckName(e.command.Election) == nil {
-			w.name = e.command.Election
-		}
-	}
-	if err := postgres.CheckName(w.name); err != nil && w.name != "" {
-		return cli.Usagef("%.80q cannot name a row of the witness: %v", w.name, err)
-	}
-	return nil
-}
-
 func (e *electCall) openStore() (backend.Client, func()) {
 	c := pgstore.Open(pgstore.Config{
-		Database: e.store.db, Platform: &e.voter.Platform, Log: e.Log, TTL: e.TTL, Known: e.Known, Witness: e.witness.name,
+		Database: e.store.db, Platform: &e.voter.Platform, Log: e.Log, TTL: e.TTL, Known: e.Known,
 	})
 	return c, c.Close
 }

@@ -90,15 +90,6 @@ func TestLease_IsDeletedByHand(t *testing.T) {
 	u.mustSee(u.watch("job", true), 0)
 }
 
-// Goal: the witness of another database user ends no lease.
-func TestLease_IgnoresAForeignWitness(t *testing.T) {
-	s := newServer(t)
-	u := s.leased(func(c *Config) { c.Witness = "job" })
-	if s.sql("create table veche_witness as select 'job' as name"); u.do(election.Request{Kind: election.Renew}).NoLease {
-		t.Error("the lease has ended")
-	}
-}
-
 // Goal: an answer may take longer than the longest silence. A client that stops taking one blocks nobody for long.
 func TestRequest_HasALargeAnswer(t *testing.T) {
 	s := newServer(t)

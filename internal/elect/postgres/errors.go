@@ -82,9 +82,6 @@ func (c *Client) explain(err error) error {
 	}), lines[last])
 	text := strings.Join(slices.Compact(lines), "; ")
 	table := c.table
-	if strings.Contains(text, witnessTable.Name) { // a script may use that too
-		table = witnessTable
-	}
 	as := func(cause string) error { return fmt.Errorf("%s: %s: %s", c.db, cause, text) }
 	switch {
 	case hasCode(err, invalidPassword, invalidAuthorization):

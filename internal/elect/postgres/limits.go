@@ -3,8 +3,6 @@ package postgres
 import "time"
 
 const (
-	// NameMax is the length of the longest name of a row, in bytes. An index holds about 2,700.
-	NameMax = 1024
 	// schemaMax is the length at which the server cuts an identifier off.
 	schemaMax = 63
 

@@ -7,39 +7,22 @@ import (
 	"fmt"
 	"strings"
 	"time"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"veche/internal/daemon/platform"
 )
 
-// WitnessServer and WitnessVersion are expressions for a Script that writes the row of a former witness as
-// the candidates of the last release do.
-const WitnessServer, WitnessVersion = sqlServer, sqlVersion
-
 // sqlBeginScript precedes a Script. None of its statements takes a snapshot.
 const sqlBeginScript = `set transaction isolation level %s; set local search_path = %s; set local lock_timeout = %d;
 	set local synchronous_commit = on; set local client_min_messages = warning; set local row_security = off;
 	show transaction_read_only;`
-
-// CheckName refuses a text that cannot name the row of a former witness.
-func CheckName(name string) error {
-	if name == "" || len(name) > NameMax || !utf8.ValidString(name) || strings.ContainsFunc(name, unicode.IsControl) {
-		return fmt.Errorf("it must be 1 to %d bytes of UTF-8 without control characters", NameMax)
-	}
-	return nil
-}
 
 // A Table says how to create a table, and which rights its users need.
 type Table struct{ Name, Columns, Rights string }
 
 // adapt puts the name of the table into a statement.
 func (t Table) adapt(sql string) string { return strings.ReplaceAll(sql, "$TABLE", t.Name) }
-
-// witnessTable is that of a former witness, whose row the store holds while candidates move.
-var witnessTable = Table{"veche_witness", sqlColumns, "select, insert, update"}
 
 // Creation returns the statements that create the table, unless pg_restore may be about to.
 func (t Table) Creation() []string {

@@ -9,7 +9,6 @@ import (
 	"syscall"
 	"testing"
 
-	"veche/internal/dev/pgserver"
 	"veche/internal/dev/testenv"
 	"veche/internal/elect/postgres"
 )
@@ -94,32 +93,5 @@ func TestClient_FollowsAFailOver(t *testing.T) {
 	testenv.Check(t, standby.Promote())
 	if got := c.do(addNote, countNotes); got != "2" {
 		t.Errorf("the new primary has %s rows", got)
-	}
-}
-
-// Goal: the version of a witness's row is another one in each physical copy of the database, and after each write.
-// Maintenance does not change it.
-func TestWitnessVersion_KnowsACopy(t *testing.T) {
-	const version = "select " + postgres.WitnessVersion + " from notes"
-	s := newServer(t)
-	c := open(t, s.URL())
-	c.do(append(notes.Creation(), addNote)...)
-	original := c.do(version)
-	for _, sql := range []string{"vacuum freeze", "vacuum full notes", "begin; delete from notes; rollback"} {
-		if s.sql(sql); c.do(version) != original {
-			t.Errorf("%s has changed the version", sql)
-		}
-	}
-	c.Close()
-	s.sql("create database staging template app owner app")
-	for name, url := range map[string]string{
-		"template": s.URLOf(pgserver.User, pgserver.Password, "staging"), "base backup": s.further(s.Copy).URL(),
-	} {
-		if open(t, url).do(version) == original {
-			t.Errorf("a %s has the version of the original", name)
-		}
-	}
-	if c.do("update notes set n = n", version) == original {
-		t.Error("a write has kept the version")
 	}
 }

@@ -54,16 +54,6 @@ func TestRights_TheAdviceMendsThem(t *testing.T) {
 	}
 }
 
-// Goal: a user who may not hold the row of a former witness gets the advice for that table.
-func TestRights_ToTheTableOfAWitness(t *testing.T) {
-	s := newServer(t)
-	s.sql("create table veche_witness (name text)")
-	c := open(t, s.URL())
-	const hold = "update veche_witness set name = name"
-	s.followAdvice(<-c.begin(t.Context(), hold))
-	c.do(hold)
-}
-
 // Goal: the roles to which Supabase grants each new table cannot read it, whoever has created it.
 func TestRights_AnonymousRolesGetNothing(t *testing.T) {
 	for _, x := range []struct {

@@ -213,15 +213,3 @@ func TestDatabase_HidesThePassword(t *testing.T) {
 		t.Error(text)
 	}
 }
-
-// Goal: any text that fits into an index can name the row of a former witness.
-func TestCheckName(t *testing.T) {
-	longest := strings.Repeat("n", NameMax)
-	for name, valid := range map[string]bool{
-		"job": true, "'; выборы %": true, longest: true, longest + "n": false, "": false, "a\nb": false, "\xff": false,
-	} {
-		if err := CheckName(name); (err == nil) != valid {
-			t.Errorf("%.20q: %v", name, err)
-		}
-	}
-}

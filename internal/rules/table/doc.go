@@ -12,8 +12,8 @@
 //	15 s    a poll of b finds the lease overdue; b deletes it with its keys, and is the oldest candidate
 //
 // A Calendar decides when a lease is overdue, and a History notices lost commits. A Waiter chooses between hints and
-// polls, and Extras says when hints can be sent. An Absence times the creation of the table, and a Move the end of a
-// cluster with a witness. A Timeout and a Precedence deal with a slow database.
+// polls, and Extras says when hints can be sent. An Absence times the creation of the table. A Timeout and a
+// Precedence deal with a slow database.
 //
 // # The rules
 //

@@ -14,7 +14,7 @@ type Header struct {
 	Inherited int64 // the last revision of that one
 }
 
-// RevisionMargin covers the last revisions of a lost server or an earlier cluster, which nobody may have seen.
+// RevisionMargin covers the last revisions of a lost server, which nobody may have seen.
 const RevisionMargin = 1_000_000
 
 // A Loss says why a client takes commits for lost. It is empty if there is no such reason.

@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"veche/internal/rules/election"
-	"veche/internal/rules/founding/roster"
 )
 
 const ms = election.Millisecond
@@ -119,27 +118,6 @@ func TestAbsence_LeavesTimeForARestore(t *testing.T) {
 	for _, dropped := range []Time{100, 200} {
 		if a.Found(); a.Missed(dropped) || a.Missed(dropped+14) || !a.Missed(dropped+15) {
 			t.Errorf("after the time %d, the wait is not a TTL", dropped)
-		}
-	}
-}
-
-// Goal: the store waits out a cluster's cover and its terms, and begins again at each renewal.
-func TestMove_WaitsOutTheCluster(t *testing.T) {
-	for name, c := range map[string]struct {
-		roster.Roster
-		want Time
-	}{
-		"running":         {roster.Roster{Epoch: 7, Timeout: 30_000, TTL: 2}, 32_500 * ms},
-		"just founded":    {roster.Roster{Epoch: 7, Timeout: 30_000, TTL: 2, Wait: 8}, 40 * second},
-		"closed":          {roster.Roster{Epoch: 7, Timeout: 30_000, TTL: 2, Closed: true}, 2500 * ms},
-		"closed and idle": {roster.Roster{Epoch: 7, Timeout: 30_000, Closed: true}, 0},
-		"blank":           {roster.Roster{}, 24_500 * ms},
-		"of the store":    {roster.Roster{Epoch: roster.StoreEpoch, Timeout: 15_000}, 0},
-	} {
-		var m Move
-		m.Wait(0, "1", &c.Roster)
-		if got := m.Wait(second, "2", &c.Roster); got != c.want || m.Wait(second+got, "2", &c.Roster) != 0 {
-			t.Errorf("%s: the wait is %d ms, want %d", name, got/ms, c.want/ms)
 		}
 	}
 }
