@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"testing"
@@ -31,7 +32,8 @@ func (r recorder) roster(t *testing.T) {
 func (r recorder) voters(t *testing.T) {
 	s := newSite(t, r.server)
 	for _, m := range s.Others(s.d) {
-		s.write(m.Name+".flags", fmt.Sprintf("--name %s --ttl 1500ms --peers %s", m, testbed.List(s.a, s.b, s.c)))
+		s.write(m.Name+".flags", fmt.Sprintf("--name %s --data-dir %[1]s.veche --ttl 1500ms --peers %s",
+			m, testbed.List(s.a, s.b, s.c)))
 	}
 	for range 3 {
 		s.holdTerm(s.a, s.b, s.c)
@@ -45,7 +47,7 @@ func (r recorder) edited(t *testing.T) {
 	s := newSite(t, r.server)
 	list := func(voters ...*testbed.Member) {
 		for _, m := range s.Members {
-			s.write(m.Name+".flags", fmt.Sprintf("--name %s --listen-client %s --peers %s",
+			s.write(m.Name+".flags", fmt.Sprintf("--name %s --data-dir %[1]s.veche --listen-client %s --peers %s",
 				m, m.ClientAddr(), testbed.List(voters...)))
 		}
 	}
@@ -109,11 +111,46 @@ func (r recorder) table(t *testing.T) {
 		c.Add(name).Exec(r.server, "elect", "job", store, "--ttl=4s", "--name", name, "--", "sleep", "600")
 		check(t, db.AwaitSQL("select count(*) from veche where kind = 'key'", fmt.Sprint(k+1)))
 	}
-	c.ask(append([]string{"elect", "report", store}, onceInAges...)...)
+	c.ask("elect", "report", store, inAges, "--", "true")
+	r.claim(c.Cluster, store)
+	r.dump(t, db, "table.sql")
+	r.write(t, "table.json", c.ask("elections", "--history", "-ojson", store))
+}
+
+// set records the table of an Erlang application that has a set, and the keys that run.
+func (r recorder) set(t *testing.T) {
+	db := pgserver.For(t)
+	r.write(t, "set.txt", newOperator(t, r.server).runSet(r.sources, db, "record"))
+	r.dump(t, db, "set.sql")
+}
+
+// claimed records a single server with the claims of --once-per.
+func (r recorder) claimed(t *testing.T) {
+	s := r.alone(t)
+	r.claim(s.Cluster, "--endpoints="+s.a.ClientAddr())
+	s.a.Kill()
+	r.save(s, "service-claims")
+}
+
+// claim makes the claims. The command of the open one still runs afterwards.
+func (r recorder) claim(c *testbed.Cluster, setting string) {
+	for _, x := range claims {
+		p := c.Spawn(exec.Command(r.server, "elect", x.election, inAges, "--ttl=4s", setting, "--", "sh", "-c", x.command))
+		if x.election == "open" {
+			p.Out.Await()
+		} else {
+			p.Exit()
+		}
+	}
+	mustKeepClaims(c, setting)
+}
+
+func (r recorder) dump(t *testing.T, db *pgserver.Server, name string) {
 	dump, err := db.Dump()
 	check(t, err)
-	history := c.ask("elections", "--history", "-ojson", store)
-	for name, content := range map[string]string{"sql": dumpNotes.ReplaceAllString(dump, ""), "json": history} {
-		check(t, os.WriteFile(filepath.Join("testdata", r.Commit, "table."+name), []byte(content), 0o644))
-	}
+	r.write(t, name, dumpNotes.ReplaceAllString(dump, ""))
+}
+
+func (r recorder) write(t *testing.T, name, content string) {
+	check(t, os.WriteFile(filepath.Join("testdata", r.Commit, name), []byte(content), 0o644))
 }

@@ -15,12 +15,8 @@ import (
 	"veche/test/internal/releases"
 )
 
-var (
-	// storedValues are in each recorded table. The long key does not fit into the column of names.
-	storedValues = map[string]string{"cursor": "kept", "ü 'x'\\": "a\tb\nc", strings.Repeat("long/", 500): "rest"}
-	// onceInAges runs a command once in 200 years, so that its recorded mark stays in force.
-	onceInAges = []string{"--once-per=1752000h", "--", "echo", "ran"}
-)
+// storedValues are in each recorded table. The long key does not fit into the column of names.
+var storedValues = map[string]string{"cursor": "kept", "ü 'x'\\": "a\tb\nc", strings.Repeat("long/", 500): "rest"}
 
 // Goal: today's candidates use the table of a release with its values, its history and its marks of --once-per.
 // Their tokens are larger. Method: restore the release's dump, in which a master has a lease that has to end first.
@@ -44,7 +40,10 @@ func TestTable_OpensWhole(t *testing.T) {
 			for key, value := range storedValues {
 				equal(t, "a value", c.ask("get", store, key), value+"\n")
 			}
-			equal(t, "the output of a claimed period", c.ask(append([]string{"elect", "report", store}, onceInAges...)...), "")
+			equal(t, "the output of a claimed period", c.ask("elect", "report", store, inAges, "--", "echo", "ran"), "")
+			if r.Has("6506bfc4") {
+				mustKeepClaims(c.Cluster, store)
+			}
 			printed := c.ask("elect", "job", store, "--once", "--", "sh", "-c", "echo $VECHE_TOKEN")
 			if token, _ := strconv.ParseInt(strings.TrimSpace(printed), 10, 64); token <= largest {
 				t.Errorf("the token %q follows %d", printed, largest)

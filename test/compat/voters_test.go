@@ -73,6 +73,17 @@ func TestVoters_KeepAnEditedList(t *testing.T) {
 	}
 }
 
+// Goal: a period that a release has claimed on a server stays claimed, and a failed run still counts as failed.
+func TestOncePer_KeepsTheClaims(t *testing.T) {
+	for _, r := range releases.Since("6506bfc4") {
+		t.Run(r.Commit, func(t *testing.T) {
+			s := storedSite(t, r.Commit+"/service-claims")
+			s.start("serve", s.a)
+			mustKeepClaims(s.Cluster, "--endpoints="+s.a.ClientAddr())
+		})
+	}
+}
+
 // mustContinueTokens checks that all tokens rise. The first ones are those of the release.
 func (s *site) mustContinueTokens(released int) {
 	if all := s.tokens(); released == 0 || !slices.IsSorted(all) || len(slices.Compact(s.tokens())) != len(all) {

@@ -39,9 +39,6 @@ var leftOut = []struct {
 		"TestRelease_", "TestReleased_", "TestErlang_MixedWithReleases", "TestErlang_NodesWithoutAnOrigin",
 		"TestPaused_InMixedCluster", "TestVoters_ShrinkAndGoBack",
 	}},
-	{"in e475cb19 it depends on the order of random ids; make test-etcdctl runs the mended test", []string{
-		"TestEtcdctl_ChangesMembersAsWithEtcd",
-	}},
 }
 
 // otherSuites says which tests of the release belong to no suite.
