@@ -44,10 +44,7 @@ func (t *term) explain(ending ...string) {
 	}
 }
 
-// done sends that line, with the reason if the steward takes one.
+// done sends that line.
 func (l *link) done(name string, token int64, ending ...string) {
-	if !l.reasons {
-		ending = nil
-	}
 	l.send(append([]string{"done", name, strconv.FormatInt(token, 10)}, ending...)...)
 }

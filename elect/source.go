@@ -14,8 +14,6 @@ const (
 	storeVariable = "VECHE_STORE"
 	// witnessVariable passes Config.Witness to the steward.
 	witnessVariable = "VECHE_WITNESS"
-	// witnessNameVariable passes Config.WitnessName. Unlike the flag, it is ignored without a store.
-	witnessNameVariable = "VECHE_WITNESS_NAME"
 )
 
 // sourceFlags say where the elections are held. Beside any of them, the steward ignores the variables.
@@ -56,7 +54,7 @@ func (c Config) hasWitness() bool {
 func (c Config) checkSource() error {
 	switch flag := sourceFlag(c.flags()); {
 	case c.Store != "" && c.Witness != "":
-		return errors.New("elect: set either Store or Witness; to move to the store, keep only WitnessName")
+		return errors.New("elect: set either Store or Witness")
 	case flag != "" && c.Store != "":
 		return fmt.Errorf("elect: Store cannot be combined with %s, or with a setting that stands for it", flag)
 	case c.storeInVariable():

@@ -60,7 +60,6 @@ func TestPython_Gunicorn(t *testing.T) {
 type site struct {
 	machines    int
 	peers       bool
-	witness     string // the URL of a database, instead of peers or a service
 	flags, head string // for gunicorn, and before its configuration
 
 	dir      string
@@ -87,10 +86,6 @@ func (s *site) start(t *testing.T, p project) {
 		if p.isStore() {
 			cluster = replaceOnce(t, cluster, "endpoints=", "store=")
 		}
-		if s.witness != "" {
-			cluster = replaceOnce(t, cluster, `endpoints="`+p.endpoint+`"`, fmt.Sprintf(
-				`witness=%q, witness_name="shop", name=%q, listen_peer=%q`, s.witness, name, voters[i]))
-		}
 		home, address := filepath.Join(s.dir, name), testenv.FreeAddr(t)
 		must(t, os.Mkdir(home, 0o700))
 		// A request for /recycle is the worker's last one, as if it had reached --max-requests.
@@ -108,9 +103,6 @@ func (s *site) start(t *testing.T, p project) {
 	})
 }
 
-// votes reports whether each machine has a voter.
-func (s *site) votes() bool { return s.peers || s.witness != "" }
-
 // stop kills the arbiters with their workers, and waits until the voters have closed their directories.
 func (s *site) stop(t *testing.T) {
 	for _, arbiter := range s.arbiters {
@@ -118,7 +110,7 @@ func (s *site) stop(t *testing.T) {
 	}
 	if t.Failed() {
 		t.Log(s.read(t, "log"))
-	} else if s.votes() {
+	} else if s.peers {
 		s.await(t, "the voters end", func() bool { return !s.inUse() })
 	}
 }
@@ -259,7 +251,7 @@ func (s *site) check(t *testing.T) {
 	if faults := s.find(t, `(Traceback|level=ERROR.*|the steward has ended.*|waiting for the previous process)`); len(faults) > 0 {
 		t.Errorf("the log has %q", faults)
 	}
-	if voters := s.find(t, `msg=serving candidate=(\w+)`); s.votes() && len(voters) != s.machines {
+	if voters := s.find(t, `msg=serving candidate=(\w+)`); s.peers && len(voters) != s.machines {
 		t.Errorf("these voters were started: %q", voters)
 	}
 }

@@ -142,14 +142,14 @@ func (p *player) step(line string) {
 			p.t.Fatalf("the steward was started with VECHE_DEPLOY=%s, want %s", p.steward.deploy, rest)
 		}
 	case "begin":
-		p.steps("spawn", "send hello 1 "+rest, "event ready", "sync")
+		p.steps("spawn", "send hello 1 "+rest, "send reasons", "event ready", "sync")
 	case "released":
 		p.released(p.decode(rest))
 	case "invalid":
 		p.awaitInvalid(rest)
 	case "sync": // one round trip in each direction; asks until then are dropped
 		p.steps("call follow ~", "recv follow ~", "send value ~", "event value ~", "call unfollow ~", "recv unfollow ~")
-		p.dropAsks()
+		p.drop("ask")
 	case "quiet":
 		p.step("sync")
 		p.nothingPending()
@@ -161,7 +161,7 @@ func (p *player) step(line string) {
 		for err := error(nil); err != io.EOF; err = p.steward.read() {
 			must(p.t, err)
 		}
-		p.dropAsks()
+		p.drop("ask", "close")
 		p.nothingPending()
 	case "killed":
 		if _, err := p.steward.life.Read(make([]byte, 1)); err != io.EOF || time.Since(p.spawned) < p.milliseconds(rest) {
@@ -247,8 +247,8 @@ func (p *player) awaitInvalid(name string) {
 	p.t.Fatal("the term stays valid")
 }
 
-func (p *player) dropAsks() {
-	p.steward.pending = slices.DeleteFunc(p.steward.pending, func(line []string) bool { return line[0] == "ask" })
+func (p *player) drop(verbs ...string) {
+	p.steward.pending = slices.DeleteFunc(p.steward.pending, func(l []string) bool { return slices.Contains(verbs, l[0]) })
 }
 
 func (p *player) nothingPending() {

@@ -22,8 +22,6 @@ _FEATURES = {
     "VECHE_HOLD": "1",
     "VECHE_BIND": "1",
     "VECHE_YIELD": "1",
-    "VECHE_CLOSE": "1",
-    "VECHE_REASONS": "1",
     "VECHE_LASTING": "1",
     "VECHE_LOG": "lines",
 }
@@ -95,7 +93,6 @@ class Process:
             ours.pop_all()
             _pipes.update((self._input, self._output))
         os.set_blocking(self._input, False)  # under gevent, a blocked write would stop all threads
-        self.closable = False  # the steward takes the line close
         self._partial = bytearray()
         # Bounded in time, since a steward that does not read is killed. An empty item closes the input.
         self._queue: queue.SimpleQueue[bytes | Flag] = queue.SimpleQueue()
@@ -114,8 +111,7 @@ class Process:
 
     def close_input(self) -> None:
         """Close the steward's input after the lines that are queued."""
-        if self.closable:  # a child that was forked without Python's hooks keeps the pipe open
-            self.send("close")
+        self.send("close")  # a child that was forked without Python's hooks keeps the pipe open
         self._queue.put(b"")
 
     def _write(self) -> None:

@@ -7,27 +7,25 @@ from collections.abc import Collection, Sequence
 
 from ._errors import Refused
 
-_STORE, _WITNESS, _NAME = "VECHE_STORE", "VECHE_WITNESS", "VECHE_WITNESS_NAME"
+_STORE, _WITNESS = "VECHE_STORE", "VECHE_WITNESS"
 # These flags say where the elections are held. Beside any of them, the steward ignores the variables.
 _SOURCES = ("--store", "--witness", "--peers", "--join", "--endpoints", "--local")
 
 
-def variables(
-    store: str | None, witness: str | None, name: str | None, flags: Sequence[str]
-) -> dict[str, str]:
+def variables(store: str | None, witness: str | None, flags: Sequence[str]) -> dict[str, str]:
     """Return the variables that name the store or witness. Raise if these flags do not allow its use."""
-    for setting, kind in ("store", type(store)), ("witness", type(witness)), ("witness_name", type(name)):
+    for setting, kind in ("store", type(store)), ("witness", type(witness)):
         if not issubclass(kind, (str, type(None))):
             raise TypeError(f"{setting} must be a string, not {kind.__name__}")
     source = _source(flags)
     if store == "":
         raise Refused("store is empty; give the URL of PostgreSQL, or None")
     if store and witness:
-        raise Refused("give either store or witness; to move to the store, keep only witness_name")
+        raise Refused("give either store or witness")
     if (store or witness) and source:
         setting = "store" if store else "witness"
         raise Refused(f"{setting} cannot be combined with {source}, or with the argument that stands for it")
-    given = {_NAME: name or os.environ.get(_NAME) or ""}
+    given = {}
     if not source:
         given[_STORE] = "" if witness else store or os.environ.get(_STORE) or ""
         given[_WITNESS] = "" if given[_STORE] else witness or os.environ.get(_WITNESS) or ""
@@ -42,6 +40,11 @@ def refuse_unknown(settings: Collection[str]) -> None:
                 f"{name} was removed, so take it out. Use store with PostgreSQL, witness on Kubernetes, "
                 "or fixed addresses in peers. CHANGELOG.md has the steps, and says when all candidates must "
                 "stop first"
+            )
+        if name == "witness_name":
+            raise Refused(
+                "witness_name was removed. Take it out once no candidate has PostgreSQL as its witness; "
+                "CHANGELOG.md has the steps of that move to the store"
             )
         raise TypeError(f"Steward has no setting {name!r}")
 
