@@ -5,61 +5,68 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
+	"strconv"
 	"strings"
 )
 
-const (
-	// storeVariable passes Config.Store, which may contain a password, to the steward.
-	storeVariable = "VECHE_STORE"
-	// witnessVariable passes Config.Witness to the steward.
-	witnessVariable = "VECHE_WITNESS"
-)
+// These variables pass Config.Store, which may contain a password, and Config.Witness to the steward.
+const storeVariable, witnessVariable = "VECHE_STORE", "VECHE_WITNESS"
 
-// sourceFlags say where the elections are held. Beside any of them, the steward ignores the variables.
-var sourceFlags = []string{"--store", "--witness", "--peers", "--join", "--endpoints", "--local"}
-
-// sourceFlag returns the first of sourceFlags among args, or "" if there is none.
-func sourceFlag(args []string) string {
-	for _, arg := range args {
-		if flag, _, _ := strings.Cut(arg, "="); slices.Contains(sourceFlags, flag) && arg != "--local=false" {
+// source returns the flag that says where the elections are held, or "" if there is none. Beside such a flag, the
+// steward ignores the variables.
+func (c Config) source() string {
+	switch {
+	case c.Local:
+		return "--local"
+	case len(c.Endpoints) > 0:
+		return "--endpoints"
+	case len(c.Peers) > 0:
+		return "--peers"
+	case len(c.Join) > 0:
+		return "--join"
+	}
+	for _, arg := range c.Args {
+		switch flag, _, _ := strings.Cut(arg, "="); flag {
+		case "--store", "--witness", "--peers", "--join", "--endpoints":
 			return flag
 		}
+	}
+	if c.switched("--local", false) {
+		return "--local"
 	}
 	return ""
 }
 
-// storeInVariable reports whether the steward uses a store from Store or from the environment.
-func (c Config) storeInVariable() bool {
-	return sourceFlag(c.flags()) == "" && c.Witness == "" && cmp.Or(c.Store, os.Getenv(storeVariable)) != ""
-}
-
-// sourceVariables returns the variables for Store and Witness. Each overrides all that the steward would inherit.
-func (c Config) sourceVariables() []string {
-	if c.Store == "" && c.Witness == "" {
-		return nil
+// switched returns the value of a switch after Args, given that before them.
+func (c Config) switched(name string, on bool) bool {
+	for _, arg := range c.Args {
+		if flag, value, _ := strings.Cut(arg, "="); flag == name {
+			on, _ = strconv.ParseBool(cmp.Or(value, "true")) // the steward refuses other words
+		}
 	}
-	return []string{storeVariable + "=" + c.Store, witnessVariable + "=" + c.Witness}
+	return on
 }
 
-// hasWitness reports whether the steward uses a witness, from Witness, from Args or from the environment.
-func (c Config) hasWitness() bool {
-	if flag := sourceFlag(c.flags()); flag != "" {
-		return flag == "--witness"
-	}
-	return c.Witness != "" || os.Getenv(witnessVariable) != "" && !c.storeInVariable()
-}
-
-// checkSource returns an error if the steward would ignore Store or Witness.
-func (c Config) checkSource() error {
-	switch flag := sourceFlag(c.flags()); {
+// chooseSource takes Store or Witness from the environment, unless a setting says where the elections are held.
+// It returns an error if the steward would ignore either.
+func (c *Config) chooseSource() error {
+	switch flag := c.source(); {
 	case c.Store != "" && c.Witness != "":
 		return errors.New("elect: set either Store or Witness")
 	case flag != "" && c.Store != "":
 		return fmt.Errorf("elect: Store cannot be combined with %s, or with a setting that stands for it", flag)
-	case c.storeInVariable():
 	case flag != "" && c.Witness != "":
 		return fmt.Errorf("elect: Witness cannot be combined with %s, or with a setting that stands for it", flag)
+	case flag == "" && c.Store == "" && c.Witness == "":
+		if c.Store = os.Getenv(storeVariable); c.Store == "" {
+			c.Witness = os.Getenv(witnessVariable)
+		}
 	}
 	return nil
+}
+
+// mayVote reports whether the steward is a part of its cluster.
+func (c Config) mayVote() bool {
+	flag := c.source()
+	return c.Witness != "" || flag == "--witness" || flag == "--peers" || flag == "--join"
 }

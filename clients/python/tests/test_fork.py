@@ -18,7 +18,7 @@ import veche
 from test_locks import HANG, await_waiting, take
 from test_steward import await_queue, start
 from veche import _log, _process
-from veche._fork import child_command
+from veche._settings import Setting
 
 
 class Fork(unittest.TestCase):
@@ -134,12 +134,13 @@ class Fork(unittest.TestCase):
     def test_every_flag_of_a_voter_is_known(self) -> None:
         """Goal: a child's steward gets no flag that needs --peers. Method: take them from the help."""
         with start() as steward:
-            command = [steward._command[0], "help", "--all", "elect"]
+            command = [steward._setting.program, "help", "--all", "elect"]
             text = subprocess.check_output(command, text=True)
         flags = re.findall(r"^ +(--\S+) (\S+)? +as a member:", text, re.MULTILINE)
         self.assertGreater(len(flags), 10)
         words = [word for flag, kind in flags for word in ([flag, "x"] if kind else [flag])]
-        self.assertEqual(child_command([*words, "--ttl=1s"]), ["--ttl=1s", "--endpoints=x"])
+        child = Setting("veche", {}, [*words, "--ttl=1s"], {}).of_child()
+        self.assertEqual(child.command()[3:], ["--endpoints=x", "--ttl=1s"])
 
     def test_child_needs_no_client_port(self) -> None:
         """Goal: a child shares the voter at its peer port. Method: it sees a key."""
@@ -155,8 +156,9 @@ class Fork(unittest.TestCase):
 
     def test_child_shares_a_witness(self) -> None:
         """Goal: a child of a candidate with a witness keeps all settings, even beside a client port."""
-        command = ["veche", "elect", "--stdio", "--ephemeral", "--listen-client=x"]
-        self.assertEqual(child_command(command), command)
+        setting = Setting("veche", {"--listen-client": "x"}, [], {})
+        setting.choose(None, "kubernetes:app")
+        self.assertIs(setting.of_child(), setting)
 
 
 if __name__ == "__main__":

@@ -4,48 +4,7 @@ from __future__ import annotations
 
 import os
 import threading
-from collections.abc import Callable, Sequence
-
-# The flags of veche elect that only a voter takes: those with a value, and those without.
-_VOTER_FLAGS = (
-    "--peers",
-    "--join",
-    "--data-dir",
-    "--listen-client",
-    "--listen-peer",
-    "--listen-http",
-    "--advertise-client",
-    "--advertise-peer",
-    "--http-hosts",
-    "--cluster-token",
-    "--election-timeout",
-    "--heartbeat",
-)
-_VOTER_SWITCHES = ("--life-lanes", "--insecure-i-understand", "--ephemeral")
-
-
-def child_command(command: Sequence[str]) -> list[str]:
-    """Return the command of a forked child's steward, given that of its parent's.
-
-    If the voter has a client port, the child's steward uses that, and the voter stays with the parent.
-    Otherwise the steward has the same settings, and shares the candidate by itself.
-    """
-    kept: list[str] = []
-    voter: dict[str, str] = {}
-    words = iter(command)
-    for word in words:
-        flag, equals, value = word.partition("=")
-        if flag in _VOTER_FLAGS:
-            voter[flag] = value if equals else next(words, "")
-        elif flag in _VOTER_SWITCHES:
-            voter[flag] = value
-        else:
-            kept.append(word)
-    # With --endpoints, a steward would refuse the cluster of a witness once that has begun again.
-    if "--ephemeral" in voter or not voter.get("--listen-client"):
-        return list(command)
-    return [*kept, "--endpoints=" + voter["--listen-client"]]
-
+from collections.abc import Callable
 
 # What a child must do before it starts a steward, and the process that has last done so.
 resets: list[Callable[[], None]] = []

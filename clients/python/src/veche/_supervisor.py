@@ -6,7 +6,6 @@ import math
 import sys
 import threading
 import time
-from collections.abc import Mapping, Sequence
 
 from . import _exit, _fork, _overdue, _stderr, _uwsgi
 from ._dispatcher import Dispatcher
@@ -15,25 +14,23 @@ from ._fork import stay_in
 from ._log import FLUSH_MAX
 from ._process import Process
 from ._ready import Failures
+from ._settings import Setting
 from ._signal import Flag
 from ._state import State
 
 # A steward that fails again and again is restarted after a pause that doubles between these seconds.
 _RESTART_MIN, _RESTART_MAX = 0.02, 2.0
-# With one of these flags, a steward is a part of its cluster.
-_VOTING_FLAGS = ("--ephemeral", "--peers", "--join")
 
 
 class Supervisor:
     """Runs one steward after the other, for the process that has made it."""
 
-    def __init__(self, command: Sequence[str], variables: Mapping[str, str]) -> None:
+    def __init__(self, setting: Setting) -> None:
         _fork.catch_up()
         self.state = State()
-        self._command, self._ends_itself = command, _overdue.wanted(command)
+        self._setting, self._ends_itself = setting, setting.kills_overdue and _overdue.possible()
         self._stderr = _stderr.lasting() if self._ends_itself else 2
-        self.votes = any(word.partition("=")[0] in _VOTING_FLAGS for word in command)
-        self._variables = {**variables, "VECHE_ENDS_ITSELF": "1" if self._ends_itself else ""}
+        self._variables = {**setting.variables, "VECHE_ENDS_ITSELF": "1" if self._ends_itself else ""}
         self._claim = threading.Lock()  # held for good by the thread that serves
         self._started, self._ended = Flag(), Flag()
         self._failure: Error | None = None  # why the first process did not start
@@ -84,7 +81,7 @@ class Supervisor:
         state.call(state.leave_groups)
         if self._await_end(_exit.CLOSE_LINGER):
             return
-        if self.votes and state.idle.is_set() and self._ended.wait(_exit.HAND_OVER_MAX):
+        if self._setting.votes and state.idle.is_set() and self._ended.wait(_exit.HAND_OVER_MAX):
             return
         if state.link:
             state.call(state.link.process.kill)
@@ -106,7 +103,7 @@ class Supervisor:
             return
         self.state.calls.start()
         self.state.log.start()
-        _exit.running[self.state] = self._ended if self.votes else None
+        _exit.running[self.state] = self._ended if self._setting.votes else None
         try:
             self._supervise()
         finally:
@@ -146,7 +143,7 @@ class Supervisor:
         stay_in(self.state.pid)
         handed = {"VECHE_KNOWN": self.state.known, "VECHE_DEPLOY": self.state.deploy.word()}
         try:
-            process = Process(self._command, {**self._variables, **handed}, self._stderr)
+            process = Process(self._setting.command(), {**self._variables, **handed}, self._stderr)
         except (OSError, ValueError, TypeError) as error:
             return Error(f"cannot start the steward (set program or VECHE_PROGRAM): {error}")
         link = Dispatcher(self.state, process, self._ends_itself)
@@ -159,4 +156,4 @@ class Supervisor:
                 link.serve(self._started.set)
         finally:
             status = process.end()
-        return link.failure or Error(f"{self._command[0]} elect has ended with status {status}")
+        return link.failure or Error(f"{self._setting.program} elect has ended with status {status}")
