@@ -35,7 +35,7 @@
 //	knows WORD        Expect that VECHE_KNOWN in the steward's environment.
 //	deploy WORD       The same for VECHE_DEPLOY.
 //	begin ASK GRACE   Spawn, answer, expect "ready", and sync.
-//	released ...      Expect done with these words, perhaps between withdraw and campaign.
+//	released ...      Expect done with these words, perhaps between withdraw and campaign. * is any reason, or none.
 //	invalid E         Wait until the term is invalid.
 //	sync, quiet       Wait for the effects of earlier lines; also expect nothing else.
 //	exit, eof         End the steward; expect its input to be closed.

@@ -229,12 +229,16 @@ func (p *player) match(got, want []string) {
 func (p *player) released(term []string) {
 	done := append([]string{"done"}, term...)
 	got := p.steward.next(done...)
-	if got[0] != "withdraw" {
-		p.match(got, done)
-		return
+	withdrew := got[0] == "withdraw"
+	if withdrew {
+		got = p.steward.next(done...)
 	}
-	p.match(p.steward.next(done...), done)
-	p.match(p.steward.next(done...)[:2], []string{"campaign", term[0]})
+	if term[len(term)-1] == "*" {
+		got = append(got[:min(3, len(got))], "*")
+	}
+	if p.match(got, done); withdrew {
+		p.match(p.steward.next(done...)[:2], []string{"campaign", term[0]})
+	}
 }
 
 func (p *player) awaitInvalid(name string) {
