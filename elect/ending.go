@@ -8,12 +8,15 @@ import (
 	"strings"
 )
 
-// call runs the job of a term, and records why it has ended.
-func (s *Steward) call(ctx jobContext, job func(context.Context, Term) error) error {
-	t, ending := ctx.term, []string{"failed", "the job panicked"}
+// call runs the job of a term, unless that has ended already, and records why the job has ended.
+func (s *Steward) call(t *term, job func(context.Context, Term) error) (called bool, err error) {
+	ctx, ending := jobContext{t.ctx, t}, []string{"failed", "the job panicked"}
+	if ctx.Err() != nil {
+		return false, nil
+	}
 	s.take(t)
 	defer func() { t.explain(ending...) }()
-	err := job(ctx, Term{t})
+	err = job(ctx, Term{t})
 	switch {
 	case t.ctx.Err() != nil:
 		ending = []string{"stopped"}
@@ -22,7 +25,7 @@ func (s *Steward) call(ctx jobContext, job func(context.Context, Term) error) er
 	default:
 		ending = []string{"finished"}
 	}
-	return err
+	return true, err
 }
 
 // kindOf describes an error without its text, which may hold secrets.

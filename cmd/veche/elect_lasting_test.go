@@ -75,6 +75,24 @@ func TestLasting_ElectionsHaveSeries(t *testing.T) {
 	})
 }
 
+// Goal: a lock that says so gets no series, however long it is awaited or held. A later election of that name does.
+func TestLasting_ALockSaysSo(t *testing.T) {
+	withWatched(t, func(a, b watched) {
+		a.Say("campaign invoice\nlock invoice\nlasting declared\ncampaign declared\nlock declared")
+		a.shows("declared", "0000")
+		b.Say("campaign invoice\nlock invoice")
+		a.bed.Pass(2 * time.Minute)
+		b.shows("invoice", "")
+		a.ends("invoice", "failed")
+		b.ends("invoice", "finished")
+		a.shows("invoice", "")
+
+		a.Say("campaign invoice")
+		a.bed.Pass(2 * time.Minute)
+		a.shows("invoice", "0000")
+	})
+}
+
 // Goal: a set has one series. It counts the keys without a master, and no failure unless one key fails again.
 func TestLasting_ASetHasOneSeries(t *testing.T) {
 	withWatched(t, func(a, b watched) {

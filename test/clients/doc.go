@@ -8,6 +8,9 @@
 //
 //	lead E [VALUE]    Campaign, and again after each term. A job prints "started E TOKEN", then
 //	                  "ended E TOKEN" when it is told to end, and runs until finish.
+//	lock E            Not in Erlang: take a lock, whose one job is that of lead.
+//	once E            Not in Erlang: wait to do work that runs once.
+//	also E            Not in Erlang: lead, but so that withdraw still ends the earlier call.
 //	finish E          Let the job return, unless the package has killed it.
 //	run E             Have the job start the program "sleep 600" for its term.
 //	join E [VALUE]    Join a group, and print "joined E" once.

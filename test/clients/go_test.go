@@ -31,6 +31,14 @@ func TestGo_Transcripts(t *testing.T) {
 	playTranscripts(t, nil, self, "puppet")
 }
 
+// Its locks say that they are locks.
+func TestGo_LocksSaySo(t *testing.T) {
+	t.Parallel()
+	self, err := os.Executable()
+	must(t, err)
+	playFiles(t, []string{"testdata/locks.txt"}, nil, self, "puppet")
+}
+
 // Package elect works with real stewards and a real service.
 func TestGo_RealSteward(t *testing.T) {
 	t.Parallel()

@@ -78,7 +78,13 @@ func (p *puppet) command(verb, name string, args []string) {
 	}
 	switch verb {
 	case "lead":
-		p.start("withdraw", name, func(ctx context.Context) error { return p.lead(ctx, name, options) })
+		p.start("withdraw", name, func(ctx context.Context) error { return p.steward.Lead(ctx, name, p.job(name), options...) })
+	case "also":
+		p.start(verb, name, func(ctx context.Context) error { return p.steward.Lead(ctx, name, p.job(name)) })
+	case "lock":
+		p.start("withdraw", name, func(ctx context.Context) error { return p.steward.Lock(ctx, name, p.job(name)) })
+	case "once":
+		p.start("withdraw", name, func(ctx context.Context) error { return p.steward.Once(ctx, name, p.job(name)) })
 	case "join":
 		p.start("withdraw", name, func(ctx context.Context) error { return p.join(ctx, name, options) })
 	case "observe":
@@ -158,14 +164,14 @@ func (p *puppet) start(stop, name string, call func(context.Context) error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	p.stops[stop+" "+name] = cancel
 	go func() {
-		if err := call(ctx); err != nil && ctx.Err() == nil && !errors.Is(err, elect.ErrClosed) {
+		if err := call(ctx); err != nil && ctx.Err() == nil && err != elect.ErrDeposed && !errors.Is(err, elect.ErrClosed) {
 			p.print("failed", name, err.Error())
 		}
 	}()
 }
 
-func (p *puppet) lead(ctx context.Context, name string, options []elect.Option) error {
-	return p.steward.Lead(ctx, name, func(ctx context.Context, t elect.Term) error {
+func (p *puppet) job(name string) func(context.Context, elect.Term) error {
+	return func(ctx context.Context, t elect.Term) error {
 		j, token := job{t, make(chan struct{})}, strconv.FormatUint(t.Token(), 10)
 		p.mu.Lock()
 		p.jobs[name] = j
@@ -175,7 +181,7 @@ func (p *puppet) lead(ctx context.Context, name string, options []elect.Option) 
 		p.print("ended", name, token)
 		<-j.finish
 		return nil
-	}, options...)
+	}
 }
 
 func (p *puppet) join(ctx context.Context, name string, options []elect.Option) error {

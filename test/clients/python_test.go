@@ -36,6 +36,12 @@ func TestPython_TranscriptsInTasks(t *testing.T) {
 	playTranscripts(t, pythonEnv, python, pythonPackage+"/tests/puppet.py", "--async")
 }
 
+// Its locks say that they are locks.
+func TestPython_LocksSaySo(t *testing.T) {
+	t.Parallel()
+	playFiles(t, []string{"testdata/locks.txt"}, pythonEnv, python, pythonPackage+"/tests/puppet.py")
+}
+
 // The package installs from a git URL into a project outside the checkout, and works there with real
 // stewards: its own tests, its README, the recipes and the example of fencing.
 func TestPython_Installed(t *testing.T) {

@@ -106,12 +106,27 @@ class Threads:
         self.stops["withdraw", name] = campaign.resign
         with reporting(name):
             while True:
-                with campaign as term:
-                    self.jobs[name] = term, threading.Event()
-                    say("started", name, term.token)
-                    term.ended.wait()
-                    say("ended", name, term.token)
-                    self.jobs[name][1].wait()
+                self.hold(name, campaign)
+
+    def also(self, name: str) -> None:
+        self.hold(name, self.steward.lead(name))
+
+    def lock(self, name: str) -> None:
+        lock = self.steward.lock(name)
+        self.stops["withdraw", name] = lock.resign
+        with reporting(name):
+            self.hold(name, lock)
+
+    def once(self, name: str) -> None:
+        self.steward.once(name, print)
+
+    def hold(self, name: str, campaign: veche.Campaign) -> None:
+        with campaign as term:
+            self.jobs[name] = term, threading.Event()
+            say("started", name, term.token)
+            term.ended.wait()
+            say("ended", name, term.token)
+            self.jobs[name][1].wait()
 
     def join(self, name, *value):
         left = threading.Event()

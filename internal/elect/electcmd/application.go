@@ -22,6 +22,7 @@ func (e *electCall) suitApplication(fs *pflag.FlagSet) {
 		e.TellKnown = e.getenv(election.KnownVariable) != "" && !e.local
 		e.TellLoss = e.getenv(election.LossVariable) != ""
 		e.QuietLocks = e.getenv(election.LastingVariable) != ""
+		e.TellLocks = e.getenv(election.LocksVariable) != ""
 	}
 	switch yield := e.getenv(election.YieldVariable); {
 	case !e.stdio:

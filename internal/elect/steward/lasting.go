@@ -76,6 +76,13 @@ func (l *lasting) declare(name, set string) {
 	}
 }
 
+// lock keeps the present stay in an election from becoming lasting, however long it is.
+func (l *lasting) lock(name string) {
+	if s := l.stays[name]; s != nil && !s.lasts {
+		delete(l.stays, name)
+	}
+}
+
 // leave records that the application has withdrawn from an election.
 func (l *lasting) leave(name string) {
 	if s := l.lasts(name); s == nil {

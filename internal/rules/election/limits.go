@@ -26,6 +26,9 @@ const ReasonsVariable = "VECHE_REASONS"
 // the lines lasting and retired.
 const LastingVariable = "VECHE_LASTING"
 
+// LocksVariable is set in the environment of a steward whose application knows the line locks.
+const LocksVariable = "VECHE_LOCKS"
+
 // CloseVariable is set in the environment of a steward whose application knows the line closable.
 const CloseVariable = "VECHE_CLOSE"
 
