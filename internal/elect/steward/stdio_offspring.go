@@ -6,9 +6,15 @@ func (s *stdio) markOffspring() {
 		return
 	}
 	var err error
-	if s.started, err = s.app.MarkOffspring(); err != nil && !s.unmarkable {
+	switch s.started, err = s.app.MarkOffspring(); {
+	case s.unmarkable:
+	case err != nil:
 		s.unmarkable = true
 		s.cfg.Log.Warn("the application cannot be marked, so what a job starts in the ordinary way outlives it", "err", err)
+	case s.started != nil && s.app.Hidden():
+		s.unmarkable = true
+		s.cfg.Log.Warn("/proc hides the application (hidepid), so the processes that a job forks outlive it",
+			"to_prevent", "start the application as its final user, or give it a /proc without hidepid")
 	}
 }
 
@@ -35,7 +41,8 @@ func (s *stdio) endOffspring() {
 	}
 	killed, ended := s.started.Kill(s.cfg.Grace)
 	if t, _ := s.anyJob(); len(killed) > 0 {
-		remedy := "release the term before the application exits; "
+		remedy := "release the term before the application exits, " +
+			"and start a program that is no part of a job with prlimit --locks=unlimited; "
 		if len(s.overdue) > 0 {
 			remedy = overdueRemedy
 		}

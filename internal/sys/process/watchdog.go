@@ -154,13 +154,16 @@ func (w *Watchdog) startProcess(shell bool) (*Child, *os.File, error) {
 	return child, input, nil
 }
 
-// SweepAfterInput is the program of a watchdog, and returns its exit code.
+// SweepAfterInput is the program of a watchdog, or of an application's sweeper, and returns its exit code.
 func SweepAfterInput() int {
+	signal.Ignore(syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM)
+	if pid, err := strconv.Atoi(os.Getenv("APPLICATION")); err == nil {
+		return sweepOffspring(pid)
+	}
 	e, ok := ParseEnclosure(os.Getenv("ENCLOSURE"))
 	if !ok {
 		return 2
 	}
-	signal.Ignore(syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM)
 	ctx, dead := context.WithCancel(context.Background())
 	go func() {
 		_, _ = io.Copy(io.Discard, os.Stdin) // an error is an end too
