@@ -66,16 +66,15 @@ func children(pid int) (all []string) {
 	return all
 }
 
-// descendant returns a process below another whose command line contains a text, or 0.
+// descendant returns the nearest process below another whose command line contains a text, or 0.
 func descendant(pid int, text string) int {
-	for _, id := range children(pid) {
+	for below := children(pid); len(below) > 0; below = below[1:] {
+		id := below[0]
 		child, _ := strconv.Atoi(id)
 		if line, _ := os.ReadFile("/proc/" + id + "/cmdline"); strings.Contains(string(line), text) {
 			return child
 		}
-		if found := descendant(child, text); found != 0 {
-			return found
-		}
+		below = append(below, children(child)...)
 	}
 	return 0
 }
@@ -92,11 +91,7 @@ func endPrograms(
 		all.run(t, name, func(t *testing.T, next func()) {
 			s, w := startService(t), testenv.NewWorkers(t, t.TempDir())
 			m := s.startMaster(t, w, env, command, append([]string{"outsider"}, workers...))
-			// The successor queues first, since the master may campaign again.
-			cmd := exec.Command(s.program, "elect", "job", "--endpoints", s.endpoint, "--ttl=10m", "--", "sh", "-c", testenv.Successor)
-			cmd.Dir = w.Dir
-			successor := child.Start(t, cmd)
-			awaitState(t, s.start(t, elect.Config{}).Observe(bounded(t), "job"), func(queue []elect.Member) bool { return len(queue) == 2 })
+			successor := s.queueSuccessor(t, w) // first, since the master may campaign again
 			next()
 			fault(m)
 			successor.MustExit(0)
@@ -111,6 +106,15 @@ func endPrograms(
 			}
 		})
 	}
+}
+
+// queueSuccessor returns the next master of the election job, once it waits.
+func (s service) queueSuccessor(t *testing.T, w testenv.Workers) *child.Process {
+	cmd := exec.Command(s.program, "elect", "job", "--endpoints", s.endpoint, "--ttl=10m", "--", "sh", "-c", testenv.Successor)
+	cmd.Dir = w.Dir
+	successor := child.Start(t, cmd)
+	awaitState(t, s.start(t, elect.Config{}).Observe(bounded(t), "job"), func(queue []elect.Member) bool { return len(queue) == 2 })
+	return successor
 }
 
 func (s service) startMaster(t *testing.T, w testenv.Workers, env, command, workers []string) master {

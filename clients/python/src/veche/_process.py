@@ -73,7 +73,7 @@ class Process:
 
     def __init__(self, command: Sequence[str], variables: Mapping[str, str], stderr: int = 2) -> None:
         """stderr is the descriptor that is still read once this process has been killed."""
-        self._pid = os.getpid()
+        self._pid, self.program = os.getpid(), command[0]
         with _pipes_lock, contextlib.ExitStack() as theirs, contextlib.ExitStack() as ours:
             stdin, self._input = os.pipe()
             theirs.callback(os.close, stdin)
