@@ -11,8 +11,10 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"github.com/jackc/pgx/v5/pgconn"
+	"golang.org/x/text/unicode/norm"
 )
 
 // searchPathOption matches the search path in the parameter options.
@@ -26,21 +28,21 @@ type Database struct {
 	settings     *settings // a pointer, so that printing a Database shows no password
 	where        string
 	schema, user string
+	sslVerifies  bool // the certificate is verified because of ssl=true
 }
 
 // Parse reads a URL, or libpq's keywords and values. As in libpq, the PG* variables fill in what it lacks.
 // An error repeats no password.
 func Parse(text string) (*Database, error) {
-	s, ignored, err := parseURL(text)
+	d, err := parseURL(text)
 	if err != nil {
 		return nil, err
 	}
-	d := &Database{Ignored: ignored, settings: &s}
 	config, err := d.config()
 	if err != nil {
 		return nil, err
 	}
-	if d.schema, err = schemaOf(s, config.RuntimeParams["options"]); err != nil {
+	if d.schema, err = schemaOf(*d.settings, config.RuntimeParams["options"]); err != nil {
 		return nil, err
 	}
 	d.user = config.User
@@ -79,6 +81,14 @@ func (d *Database) config() (*pgconn.Config, error) {
 	return config, nil
 }
 
+// hasUnevenPassword reports whether libpq and package pgconn may normalize the password differently. Only libpq replaces
+// compatibility characters, and drops invisible ones.
+func (d *Database) hasUnevenPassword() bool {
+	config, err := d.config()
+	return err == nil && (norm.NFKC.String(config.Password) != norm.NFC.String(config.Password) ||
+		strings.ContainsFunc(config.Password, func(r rune) bool { return unicode.In(r, unicode.Cf, unicode.Variation_Selector) }))
+}
+
 // schemaOf returns the schema of the table. The search path of a role or a session does not count, since candidates
 // that find different tables elect a master each. For that reason, $user in a path is passed over.
 func schemaOf(s settings, options string) (string, error) {
@@ -101,6 +111,8 @@ func schemaOf(s settings, options string) (string, error) {
 	switch {
 	case schema == "$user":
 		return "", errors.New("the URL is ambiguous, since its search_path depends on the user; add schema=NAME")
+	case strings.Contains(schema, "?") && strings.Contains(schema, "="):
+		return "", errors.New("a parameter has become a part of the schema; " + separators)
 	case len(schema) > schemaMax || strings.HasPrefix(schema, "pg_"):
 		return "", fmt.Errorf("the name of the schema must have at most %d bytes, and not begin with pg_", schemaMax)
 	}

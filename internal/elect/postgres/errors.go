@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,6 +13,8 @@ import (
 
 // The values of SQLSTATE.
 const (
+	queryCanceled          = "57014"
+	deadlockDetected       = "40P01"
 	uniqueViolation        = "23505"
 	featureNotSupported    = "0A000"
 	protocolViolation      = "08P01"
@@ -25,6 +28,7 @@ const (
 	serializationFailure   = "40001"
 	insufficientPrivilege  = "42501"
 	undefinedColumn        = "42703"
+	undefinedObject        = "42704"
 	duplicateObject        = "42710"
 	undefinedTable         = "42P01"
 	duplicateTable         = "42P07"
@@ -68,9 +72,27 @@ func isRace(err error) bool {
 	return hasCode(err, uniqueViolation, duplicateObject, duplicateTable, serializationFailure)
 }
 
+// A rejection has ended a script before its last statement, and so before its commit.
+type rejection struct{ error }
+
+func (r rejection) Unwrap() error { return r.error }
+
+// isRejection reports whether an error is about a statement or its data. A pooler invents none of those.
+func isRejection(err error) bool {
+	e, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && (slices.Contains(rejectionClasses, e.Code[:min(2, len(e.Code))]) ||
+		hasCode(err, queryCanceled, deadlockDetected))
+}
+
+// rejectionClasses begin the codes for cardinality, data, constraints, limits and the exceptions of triggers.
+var rejectionClasses = []string{"21", "22", "23", "54", "P0"}
+
 func isReadOnly(err error) bool {
 	return errors.Is(err, errReadOnly) || hasCode(err, readOnlyTransaction)
 }
+
+// functions are those that each request needs, and that an administrator may have revoked.
+var functions = []string{"md5(text)", "pg_postmaster_start_time()", "pg_relation_filepath(regclass)"}
 
 // explain returns an error of one line that names the database and the cause.
 func (c *Client) explain(err error) error {
@@ -82,15 +104,27 @@ func (c *Client) explain(err error) error {
 	}), lines[last])
 	text := strings.Join(slices.Compact(lines), "; ")
 	table := c.table
+	_, unverified := errors.AsType[*tls.CertificateVerificationError](err)
+	function := slices.IndexFunc(functions, func(f string) bool {
+		name, _, _ := strings.Cut(f, "(")
+		return strings.Contains(text, " "+name)
+	})
 	as := func(cause string) error { return fmt.Errorf("%s: %s: %s", c.db, cause, text) }
 	switch {
+	case unverified && c.db.sslVerifies:
+		return fmt.Errorf("%w. With this kind of URL, ssl=true verifies the server's certificate. Name the file of its "+
+			"authority in sslrootcert, or add sslmode=require to accept any certificate", as("the server is not trusted"))
+	case hasCode(err, invalidPassword) && c.db.hasUnevenPassword():
+		return Refusal{fmt.Errorf("%w. If psql takes this password, the cause is a character such as № or ², which psql "+
+			"replaces and Veche does not. Write what it stands for, such as No or 2, or choose a password in ASCII",
+			as("the server refuses the user or the password"))}
 	case hasCode(err, invalidPassword, invalidAuthorization):
 		return Refusal{as("the server refuses the user or the password")}
 	case hasCode(err, invalidCatalogName):
 		return Refusal{as("the database does not exist")}
-	case hasCode(err, insufficientPrivilege) && strings.Contains(text, "function md5"):
+	case hasCode(err, insufficientPrivilege) && function >= 0:
 		return Refusal{fmt.Errorf("%w. In that database, have an administrator run: "+
-			"grant execute on function md5(text) to %s;", as("the user may not use the table"), quoted(c.db.user))}
+			"grant execute on function %s to %s;", as("the user may not use the table"), functions[function], quoted(c.db.user))}
 	case hasCode(err, insufficientPrivilege, invalidSchemaName) && !connecting:
 		sql, how := c.grants(table, err), ""
 		if strings.Contains(sql, `"`) {

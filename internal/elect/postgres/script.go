@@ -58,6 +58,7 @@ const (
 	Unanswered Cause = iota
 	Unreachable
 	Aborted
+	Rejected // the server has ended a statement for a reason that may last, such as a constraint
 	NoTable
 	NoPrimaryKey
 	NoMD5
@@ -78,7 +79,7 @@ func (d *Database) Qualified(t Table) string { return quoted(d.schema) + "." + t
 func (c *Client) Run(ctx context.Context, s Script) ([]Rows, *Failure) {
 	conn := c.idle.Swap(nil)
 	if conn == nil {
-		ctx, cancel := context.WithTimeout(context.WithValue(ctx, forScripts{}, s.Login), s.Login)
+		ctx, cancel := context.WithTimeout(context.WithValue(ctx, forScripts{}, s), s.Login)
 		defer cancel()
 		var err error
 		if conn, err = c.connect(ctx); err != nil {
@@ -116,6 +117,8 @@ func (c *Client) runScript(ctx context.Context, conn *connection, s Script) ([]R
 	switch begun := len(all) > 0 && len(all[0]) == 1 && len(all[0][0]) == 1; {
 	case begun && string(all[0][0][0]) != "off":
 		return nil, errReadOnly
+	case isRejection(err) && len(all) <= len(s.Statements) && !conn.IsClosed():
+		return nil, rejection{err}
 	case err != nil:
 		return nil, cmp.Or(context.Cause(ctx), err)
 	case !begun || len(all) != 1+len(s.Statements):
@@ -138,6 +141,9 @@ func causeOf(err error) Cause {
 	case errors.Is(err, errReadOnly), isRace(err), hasCode(err, lockNotAvailable, insufficientPrivilege),
 		hasCode(err, invalidStatementName, featureNotSupported):
 		return Aborted
+	}
+	if _, is := errors.AsType[rejection](err); is {
+		return Rejected
 	}
 	return Unanswered
 }

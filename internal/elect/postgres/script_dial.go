@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// forScripts marks the context in which Run connects. Its value is Script.Login.
+// forScripts marks the context in which Run connects. Its value is the Script.
 type forScripts struct{}
 
 // dialForScripts wraps the dialing of such a connection.

@@ -59,8 +59,8 @@ func checkUnfollowed(shown, name, value string) error {
 	return nil
 }
 
-// resolveSecurity expresses the parameters of other libraries in those of package pgconn.
-func (s settings) resolveSecurity(jdbc bool) error {
+// resolveSecurity expresses the parameters of other libraries in those of package pgconn. For verifies, see resolveSSL.
+func (s settings) resolveSecurity(verifies bool) error {
 	for _, variable := range unfollowedVariables {
 		if err := checkUnfollowed("the variable "+variable, variable[len("PG"):], os.Getenv(variable)); err != nil {
 			return err
@@ -69,7 +69,7 @@ func (s settings) resolveSecurity(jdbc bool) error {
 	if s["sslaccept"] != "" && s["sslkey"] == "" && s["sslrootcert"] == "" { // Prisma's sslcert is the authority's
 		s["sslrootcert"], s["sslcert"] = s["sslcert"], ""
 	}
-	if err := s.resolveSSL(jdbc && !strings.EqualFold(s["sslfactory"], nonValidating)); err != nil {
+	if err := s.resolveSSL(verifies); err != nil {
 		return err
 	}
 	if s.mode() == "" && (s["sslrootcert"] != "" || os.Getenv("PGREQUIRESSL") == "1") {
@@ -94,7 +94,7 @@ func (s settings) resolveSecurity(jdbc bool) error {
 // mode returns the sslmode of the URL or the environment, or "".
 func (s settings) mode() string { return cmp.Or(s["sslmode"], os.Getenv("PGSSLMODE")) }
 
-// resolveSSL replaces ssl by sslmode. In libpq, ssl=true only encrypts. In JDBC it also verifies.
+// resolveSSL replaces ssl by sslmode. In libpq, ssl=true only encrypts. In JDBC and Ecto it also verifies.
 func (s settings) resolveSSL(verifies bool) error {
 	if s["sslmode"] = strings.ReplaceAll(strings.ToLower(s["sslmode"]), "_", "-"); s["sslmode"] == "no-verify" {
 		s["sslmode"] = "require"

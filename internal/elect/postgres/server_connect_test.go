@@ -74,7 +74,7 @@ func TestConnect_WithTLS(t *testing.T) {
 	s.sql("alter system set ssl = on; alter system set ssl_max_protocol_version = 'TLSv1.2'")
 	testenv.Check(t, s.Restart())
 	open(t, s.URL()+"?ssl=true&ssl_min_protocol_version=TLSv1.3").mustRefuse("protocol version")
-	byName := at("localhost:" + s.Port)
+	byName, ecto := at("localhost:"+s.Port), strings.Replace(s.URL(), "postgres", "ecto", 1)+"?ssl=true"
 	for _, x := range []struct{ name, url, encrypted, refusal string }{
 		{"default", s.URL(), "t", ""},
 		{"ssl", s.URL() + "?ssl=true", "t", ""},
@@ -85,6 +85,9 @@ func TestConnect_WithTLS(t *testing.T) {
 		{"verify-ca", byName + "?sslmode=verify-ca&sslrootcert=" + ours.File, "t", ""},
 		{"Prisma", s.URL() + "?sslaccept=strict&sslcert=" + ours.File, "t", ""},
 		{"Prisma, no authority", s.URL() + "?sslaccept=strict", "", "unknown authority"},
+		{"Ecto", ecto, "", "in sslrootcert, or add sslmode=require"},
+		{"Ecto, any certificate", ecto + "&sslmode=require", "t", ""},
+		{"Ecto, own authority", ecto + "&sslrootcert=" + ours.File, "t", ""},
 		{"only an authority", s.URL() + "?sslrootcert=" + other.File, "", "unknown authority"},
 		{"other name", byName + "?sslmode=verify-full&sslrootcert=" + ours.File, "", "localhost"},
 		{"other authority", s.URL() + "?ssl=true&sslmode=verify-ca&sslrootcert=" + other.File, "", "unknown authority"},
@@ -139,5 +142,16 @@ func TestConnect_NamesTheCause(t *testing.T) {
 			}
 			t.Log(err)
 		})
+	}
+}
+
+// Goal: the error explains a password that only libpq takes, and its advice works.
+func TestConnect_ExplainsAnUnevenPassword(t *testing.T) {
+	s := newServer(t)
+	s.sql("create role odd login in role app password 'дом№5²'")
+	open(t, s.URLOf("odd", "дом№5²", "app")).mustRefuse("refuses the user or the password", "such as No or 2")
+	open(t, s.URLOf("odd", "домNo52", "app")).mustConnect()
+	if err := open(t, s.URLOf("odd", "дом", "app")).refusal("refuses"); strings.Contains(err.Error(), "psql") {
+		t.Errorf("a wrong password gets %q", err)
 	}
 }

@@ -84,3 +84,15 @@ func TestRights_AnonymousRolesGetNothing(t *testing.T) {
 		})
 	}
 }
+
+// Goal: a user who may not call a function of the store is told which one to grant.
+func TestRights_ToAFunction(t *testing.T) {
+	s := newServer(t)
+	c := open(t, s.URL())
+	for _, call := range []string{"md5('')", "pg_postmaster_start_time()", "pg_relation_filepath('pg_class')"} {
+		name, _, _ := strings.Cut(call, "(")
+		s.sql("revoke execute on function " + strings.Replace(name, "md5", "md5(text)", 1) + " from public")
+		s.followAdvice(<-c.begin(t.Context(), "select "+call))
+		c.do("select " + call)
+	}
+}

@@ -11,7 +11,7 @@ import (
 )
 
 // scheme matches the beginnings that libpq, Ecto, Django and SQLAlchemy use.
-var scheme = regexp.MustCompile(`^(?i)(postgres|postgresql|postgis|pgsql|ecto)(\+\w+)?://`)
+var scheme = regexp.MustCompile(`^(?i)(postgres|postgresql|postgis|pgsql|psql|ecto)(\+\w+)?://`)
 
 // jdbcScheme matches the beginning that Java uses.
 var jdbcScheme = regexp.MustCompile(`^(?i)jdbc:postgresql:`)
@@ -67,10 +67,10 @@ func unquoted(text string) string {
 	return text
 }
 
-// parseURL returns the settings, and the names of the other parameters. An error repeats no value.
-func parseURL(text string) (s settings, ignored []string, err error) {
+// parseURL returns a Database with its settings, and the names of the other parameters. An error repeats no value.
+func parseURL(text string) (d *Database, err error) {
 	text = unquoted(text)
-	jdbc := jdbcScheme.MatchString(text)
+	jdbc, ecto := jdbcScheme.MatchString(text), strings.HasPrefix(strings.ToLower(text), "ecto")
 	switch {
 	case jdbc:
 		text = urlOfJDBC(text)
@@ -79,13 +79,16 @@ func parseURL(text string) (s settings, ignored []string, err error) {
 	case !scheme.MatchString(text):
 		err = errors.New("the URL must begin with postgres://")
 	}
-	if err == nil {
-		s, ignored, err = splitURL(text)
-	}
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	return s, ignored, s.resolveSecurity(jdbc)
+	s, ignored, err := splitURL(text)
+	if err != nil {
+		return nil, err
+	}
+	verifies := ecto || jdbc && !strings.EqualFold(s["sslfactory"], nonValidating)
+	d = &Database{Ignored: ignored, settings: &s, sslVerifies: verifies && s["ssl"] != "" && s["sslmode"] == ""}
+	return d, s.resolveSecurity(verifies)
 }
 
 // urlOfJDBC returns the usual form of a URL of JDBC. There, the host may be left out, and + is a space.
@@ -159,10 +162,13 @@ func (s settings) parseQuery(query string) (ignored []string, err error) {
 		if strings.Contains(fold(name), "password") {
 			standIn = afterPassword
 		}
-		switch known := security != "" || slices.Contains(parameters, name); {
+		known := security != "" || slices.Contains(parameters, name)
+		switch misread := checkParameter(name, pair, known); {
 		case pair == "":
 		case !known && strings.Contains(pair, "@"):
 			return nil, errAmbiguous
+		case misread != nil:
+			return nil, misread
 		case !hasValue:
 			return nil, errors.New("a parameter of the URL has no value; in a password, write %26 for & and %3F for ?")
 		case !known && aboutPlace.MatchString(fold(name)):

@@ -5,6 +5,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"veche/internal/dev/child"
 )
 
 // withoutVariables hides the PG* variables and the files of whoever runs the test.
@@ -52,7 +54,10 @@ func TestParse_TakesWhatTeamsHave(t *testing.T) {
 		{"'postgres://u:p@db/app'\r", "db:5432/app u:p prefer []"},
 		{`"host=db user=u password='a b'"`, "db:5432/u u:a b prefer []"},
 		{"postgres://u@db", "db:5432/u u: prefer []"},
-		{"ecto://u:p@db/app?ssl=true&pool_size=10&timeout=15", "db:5432/app u:p require [pool_size timeout]"},
+		{"ecto://u:p@db/app?ssl=true&pool_size=10&timeout=15", "db:5432/app u:p verify [pool_size timeout]"},
+		{"ECTO://u:p@db/app?ssl=true&sslmode=require", "db:5432/app u:p require []"},
+		{"postgres://u:p@db/app?ssl=true", "db:5432/app u:p require []"},
+		{"psql://u:p@db/app", "db:5432/app u:p prefer []"},
 		{"ecto://u:p@db/app?ssl=false", "db:5432/app u:p plain []"},
 		{"ecto://u:p@db/app?ssl=true&sslmode=verify-full", "db:5432/app u:p verify []"},
 		{"postgres://u:p@db/app?sslmode=no-verify&", "db:5432/app u:p require []"},
@@ -99,6 +104,15 @@ func TestParse_TakesWhatTeamsHave(t *testing.T) {
 		{"jdbc:postgresql://db/app?user=u&ssl=true", "db:5432/app u: verify []"},
 		{"jdbc:postgresql://db/app?user=u&ssl=true&sslfactory=org.postgresql.ssl.NonValidatingFactory",
 			"db:5432/app u: require []"},
+
+		{"postgres://u@db/app?password=a?schema=b;port=1", "db:5432/app u:a?schema=b;port=1 prefer []"},
+		{"postgres://u:a%3Fschema=b@db/app", "db:5432/app u:a?schema=b prefer []"},
+		{"host=db user=u password=a?schema=b&ssl=1", "db:5432/u u:a?schema=b&ssl=1 prefer []"},
+		{"postgres://u@db/app?pool_size=1?timeout=2", "db:5432/app u: prefer [pool_size]"},
+		{"postgres://u@db/app?application_name=web,host=a%20port=1", "db:5432/app u: prefer []"},
+		{"postgres://u@db/app?options=endpoint%3Dep-1%20-c%20search_path%3Ds", "db:5432/app?schema=s u: prefer []"},
+		{"postgres://u@db/app?schema_search_path=a&ApplicationName=b",
+			"db:5432/app u: prefer [schema_search_path ApplicationName]"},
 
 		{"postgres://u@db/app?a=1&password=p&tail=2", "db:5432/app u:p prefer [a (one after the password)]"},
 		{"postgres://u@db/app?sslpassword=p&tail=", "db:5432/app u: prefer [(one after the password)]"},
@@ -185,6 +199,49 @@ func TestParse_RefusesWhatIsAmbiguous(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", url, text, says)
 		} else if strings.Contains(text, "top") || strings.Contains(text, "secret") {
 			t.Errorf("%s: %q shows the password", url, text)
+		}
+	}
+}
+
+// Goal: a setting that would be lost in another parameter is refused. If it chooses the table, the error says how a team
+// stays in place.
+func TestParse_SwallowsNoSetting(t *testing.T) {
+	withoutVariables(t)
+	const url, keywords = "postgres://u:topsecret@db/app?", "host=db password=topsecret "
+	for says, texts := range map[string][]string{
+		"schema= has become": {
+			url + "pgbouncer=true?schema=s", url + "pgbouncer?schema=s", url + "?schema=s", url + "a=1&?schema=s",
+			url + "a=1;schema=s", url + "a=1,schema=s", url + "a=1 schema=s", url + "a=1&amp;schema=s", url + "a=schema=s",
+			url + `a=1\u0026schema=s`, url + "a=1%26schema%3Ds", url + "a=1?b=2?Schema=s", url + "a=100%?schema=s",
+			url + "sslmode=require?schema=s", url + "application_name=web?schema=s", url + "options=-cjit=off?schema=s",
+			url + "search_path=a,b?schema=s", "jdbc:postgresql://db/app?a=1?currentSchema=s",
+			keywords + "connect_timeout=9?schema=s", keywords + "connect_timeout=9&schema=s",
+			keywords + "application_name= schema=s", keywords + "dbname=app?schema=s",
+		},
+		"options= has become": {url + "a=1?options=-csearch_path%3Ds"},
+		"host= has become":    {url + "a=1?host=/run/pg"},
+		"port= has become":    {keywords + "connect_timeout= port=6432"},
+		"parameter schema must be spelled": {
+			url + "Schema=s", url + "current_schema=s", url + "searchPath=s", url + "schema =s", keywords + "SCHEMA=s",
+		},
+		"parameter dbname must be spelled": {url + "dbName=other"},
+	} {
+		for _, text := range texts {
+			_, err := Parse(text)
+			if got := fmt.Sprint(err); !child.HasAll(got, says, "ignored so far", "stop all candidates") ||
+				strings.Contains(got, "secret") {
+				t.Errorf("%s: got %q, want %q and the advice", text, got, says)
+			}
+		}
+	}
+	for text, says := range map[string]string{
+		url + "a=1?sslmode=verify-full":             "sslmode= has become",
+		url + "application_name=web;ssl=true":       "ssl= has become",
+		keywords + "application_name= sslmode=none": "sslmode= has become",
+		url + "schema=s?pgbouncer=true":             "a URL has one ?",
+	} {
+		if _, err := Parse(text); !strings.Contains(fmt.Sprint(err), says) {
+			t.Errorf("%s: got %q, want %q", text, err, says)
 		}
 	}
 }
