@@ -30,8 +30,9 @@ type Position struct {
 // A Waiter decides how a steward learns of its turns. It listens for a hint, hurries its polls, or rests.
 //
 // Each notification in the database wakes the process of every listener, so a steward listens only near the front of
-// a queue. If no hint can reach the next candidate, that one stays alert for minutes, since a deploy stops the master
-// some time after the queue has moved. Its pauses then grow with the root of that time:
+// a queue. It does so even if the keys before it promise no hint, since they tell only how things were at their entry.
+// Unless it can count on a hint, the next candidate stays alert for minutes, since a deploy stops the master some time
+// after the queue has moved. Its pauses then grow with the root of that time:
 //
 //	after   1 s    10 s    250 s
 //	pause   32 ms  100 ms  500 ms
@@ -39,10 +40,8 @@ type Waiter struct {
 	Pace  Pace
 	Hears bool // hints can reach this steward
 
-	// The queues in which it is aided and near the front, is next, and is next without aid.
-	near, next, unaided int
-
-	movedAt      Time // a queue in which it was next
+	near         int                // the queues in which it is near the front
+	next         map[*Position]Time // when those have moved in which it is next, unless that is long ago
 	listensUntil Time
 }
 
@@ -51,14 +50,20 @@ func (w *Waiter) Saw(now Time, p *Position, q Queue) {
 	from := p.place
 	w.count(*p, -1)
 	p.place, p.aided = max(q.Place, 0), q.Place > 0 && q.Hinted || q.Place == 0 && from > 0 && p.aided
-	w.count(*p, 1)
+	if w.count(*p, 1); q.Place != 1 {
+		delete(w.next, p)
+	}
 	if q.Place < 0 || !q.Moved {
 		return
 	}
 	if q.Place == 1 {
-		w.movedAt = now
+		if w.next == nil {
+			w.next = map[*Position]Time{}
+		}
+		w.next[p] = now
 	}
-	if p.aided && q.Place <= nearPlace+2*max(0, from-q.Place) { // at this speed, its turn is two reads away
+	soon := q.Place <= nearPlace+2*max(0, from-q.Place) // at this speed, its turn is two reads away
+	if soon && (q.Place > 0 || p.aided) {
 		w.listensUntil = now + listenFor
 	}
 	if !p.aided || !w.Hears || now >= w.ListensUntil(now) {
@@ -69,6 +74,7 @@ func (w *Waiter) Saw(now Time, p *Position, q Queue) {
 // Forget records that the steward has no key in a queue, or does not watch it any more.
 func (w *Waiter) Forget(p *Position) {
 	w.count(*p, -1)
+	delete(w.next, p)
 	*p = Position{}
 }
 
@@ -83,20 +89,19 @@ func (w *Waiter) ListensUntil(now Time) Time {
 // Next returns the time until the next poll.
 func (w *Waiter) Next(now Time) Time {
 	pause := w.Pace.Next()
-	if w.unaided > 0 || w.next > 0 && !w.Hears {
-		alert := Time(math.Sqrt(float64(now-w.movedAt) * float64(election.Millisecond)))
-		return min(pause, max(pollMin, alert))
+	for p, movedAt := range w.next {
+		alert := Time(math.Sqrt(float64(now-movedAt) * float64(election.Millisecond)))
+		if alert >= pollMax {
+			delete(w.next, p)
+		} else if !p.aided || !w.Hears {
+			pause = min(pause, max(pollMin, alert))
+		}
 	}
 	return pause
 }
 
 func (w *Waiter) count(p Position, n int) {
-	if p.aided && p.place > 0 && p.place <= nearPlace {
+	if p.place > 0 && p.place <= nearPlace {
 		w.near += n
-	}
-	if p.place == 1 {
-		if w.next += n; !p.aided {
-			w.unaided += n
-		}
 	}
 }

@@ -2,7 +2,7 @@ package table
 
 import "testing"
 
-// Goal: a steward listens only if a hint is about to come, and hurries only if none can.
+// Goal: a steward listens only if a hint may be about to come, and hurries unless one will.
 func TestWaiter_ListensHurriesOrRests(t *testing.T) {
 	aided := func(place int) Queue { return Queue{Place: place, Hinted: true, Moved: true} }
 	for name, c := range map[string]struct {
@@ -18,7 +18,7 @@ func TestWaiter_ListensHurriesOrRests(t *testing.T) {
 		"far back, and moving fast": {reads: []Queue{aided(20), aided(12)}, listens: true, pause: pollMax},
 		"just elected":              {reads: []Queue{aided(1), aided(0)}, listens: true, pause: pollMax},
 		"a master being preempted":  {reads: []Queue{aided(1), aided(0), aided(0)}, pause: pollMin},
-		"behind an earlier release": {reads: []Queue{{Place: 1, Moved: true}}, pause: pollMin},
+		"behind a slow start":       {reads: []Queue{{Place: 1, Moved: true}}, listens: true, pause: pollMin},
 		"behind a pooler":           {reads: []Queue{aided(1)}, deaf: true, listens: true, pause: pollMin},
 		"without a key":             {reads: []Queue{aided(1), aided(-1), aided(-1)}, pause: pollMax},
 	} {
@@ -30,7 +30,7 @@ func TestWaiter_ListensHurriesOrRests(t *testing.T) {
 		if listens, pause := now < w.ListensUntil(now), w.Next(now); listens != c.listens || pause != c.pause {
 			t.Errorf("%s: it listens: %v, and pauses for %d ms", name, listens, pause/ms)
 		}
-		if w.Forget(&p); w.near != 0 || w.next != 0 || w.unaided != 0 {
+		if w.Forget(&p); w.near != 0 || len(w.next) != 0 {
 			t.Errorf("%s: the waiter stays %+v", name, w)
 		}
 	}
@@ -49,6 +49,24 @@ func TestWaiter_StaysAlertWithoutHints(t *testing.T) {
 			if pause := w.Next(at) / ms; pause != want[i] {
 				t.Errorf("at the place %d, the pause after %d s is %d ms, want %d", place, at/second, pause, want[i])
 			}
+		}
+	}
+}
+
+// Goal: a wait for a lock does not make a steward alert for a queue that has long stood still.
+func TestWaiter_IsAlertOnlyForTheQueueThatHasMoved(t *testing.T) {
+	for name, end := range map[string]func(*Waiter, *Position){
+		"it gets the lock": func(w *Waiter, p *Position) { w.Saw(100*second, p, Queue{}) },
+		"it gives up":      (*Waiter).Forget,
+	} {
+		var job, lock Position
+		w := &Waiter{}
+		w.Saw(0, &job, Queue{Place: 1, Moved: true})
+		w.Saw(99*second, &lock, Queue{Place: 1, Moved: true})
+		w.Pace = Pace{TTL: 15 * second}
+		during := w.Next(100*second) / ms
+		if end(w, &lock); during != 31 || w.Next(100*second)/ms != 316 {
+			t.Errorf("%s: it pauses for %d ms, and then for %d", name, during, w.Next(100*second)/ms)
 		}
 	}
 }
