@@ -7,7 +7,7 @@
 // It must never put a user's text into a statement unencoded, or repeat a put that may have taken effect.
 //
 // Start reading with sql.go. sender.go makes an attempt, and call.go repeats it. poll.go stands in for watches.
-// hints.go, entries.go and prepared.go only save time.
+// hints.go, entries.go, prepared.go and sharing.go only save time.
 //
 // On a direct connection, a master wakes its successor with NOTIFY, and the first two standbys LISTEN. If a
 // notification is lost or refused, the successor finds its turn within half a second. Behind PgBouncer, candidates

@@ -37,20 +37,41 @@ func (s statement) String() string {
 	}
 }
 
+// size returns about how many bytes the parameters have, before they are encoded.
+func (s statement) size() (bytes int) {
+	for _, param := range s.params {
+		switch p := param.(type) {
+		case string:
+			bytes += len(p)
+		case text:
+			bytes += len(p)
+		default:
+			bytes += 8
+		}
+	}
+	return bytes
+}
+
+// literal returns a constant whose type and shape do not depend on its value. pg_stat_statements would otherwise keep an
+// entry for each length of an array, and for small and large numbers.
 func literal(param any) string {
 	switch p := param.(type) {
-	case int, int64, table.Micros:
+	case int:
 		return fmt.Sprintf("(%d)", p)
+	case int64, table.Micros:
+		return fmt.Sprintf("int8 '%d'", p)
 	case string:
 		return "decode('" + hex.EncodeToString([]byte(p)) + "', 'hex')"
 	case text:
 		return "convert_from(" + literal(string(p)) + ", 'UTF8')"
+	case []int64:
+		return "'{" + strings.ReplaceAll(strings.Trim(fmt.Sprint(p), "[]"), " ", ",") + "}'::int8[]"
 	case []string:
 		items := make([]string, len(p))
 		for i, s := range p {
-			items[i] = literal(s)
+			items[i] = `\\\\x` + hex.EncodeToString([]byte(s)) // the string and the array each take half of the backslashes
 		}
-		return "array[" + strings.Join(items, ",") + "]::bytea[]"
+		return "E'{" + strings.Join(items, ",") + "}'::bytea[]"
 	}
 	panic(fmt.Sprintf("a parameter has the type %T", param))
 }

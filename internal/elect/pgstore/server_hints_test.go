@@ -125,9 +125,34 @@ func contend(users []*user, turns int, texts ...string) []int64 {
 func TestHint_WakesTheNextOne(t *testing.T) {
 	s := newServer(t)
 	users := []*user{s.leased(), s.leased(), s.leased()}
-	if n := contend(users, 20, "; listen ", "; notify ", "execute "); slices.Contains(n, 0) {
+	if n := contend(users, 20, "; listen ", "pg_notify", "execute veche"); slices.Contains(n, 0) {
 		t.Errorf("the queries that listen, notify and execute are %d", n)
 	}
+}
+
+// Goal: clients that may not run the discreet forms of LISTEN and NOTIFY use the plain ones.
+func TestHint_NeedsNoFunction(t *testing.T) {
+	s := newServer(t)
+	s.sql("revoke execute on function pg_notify from public; revoke usage on language plpgsql from public;" +
+		"set role app; create table veche " + theTable.Columns)
+	users := []*user{s.leased(), s.leased()}
+	if n := contend(users, 10, "pg_notify", "; notify ", "veche.sql", "; listen "); n[0] > 2 || n[1] == 0 ||
+		n[2] > 2 || n[3] <= n[2] {
+		t.Errorf("the discreet and the plain queries that notify and listen are %d", n)
+	}
+}
+
+// Goal: the next one listens behind a master whose key promises no hint, as after a slow answer at its start.
+func TestHint_ComesWithoutAPromise(t *testing.T) {
+	s := newServer(t)
+	master, next := s.leased(), s.leased()
+	master.enter("job")
+	s.sql("update veche set reason = null where kind = 'key'")
+	var listens atomic.Bool
+	next.link.Tap(func(query string) { listens.CompareAndSwap(false, strings.Contains(query, "; listen ")) })
+	next.queue("job")
+	next.enter("job")
+	s.until(listens.Load)
 }
 
 // Goal: a hint has the queue read that it names. Method: the change that a poll would find is deleted.
@@ -183,7 +208,7 @@ func TestHint_GivesUpAtAFrozenCommit(t *testing.T) {
 	testenv.Check(t, err)
 	defer func() { testenv.Check(t, thaw()) }()
 	began := time.Now()
-	hints := contend(users, 10, "; notify ")[0]
+	hints := contend(users, 10, "pg_notify")[0]
 	most := 3 * int64(1+time.Since(began)/(10*time.Second))
 	if hints > most || !strings.Contains(s.Log(), "lock timeout") {
 		t.Errorf("there were %d hints, want up to %d that fail", hints, most)
@@ -258,7 +283,7 @@ func TestPrepared_OutlastAChangedColumn(t *testing.T) {
 // prepare takes a lock until the statements are prepared. The result says whether the latest query has used them.
 func (u *user) prepare(s server) (executed *atomic.Bool) {
 	executed = &atomic.Bool{}
-	u.link.Tap(func(query string) { executed.Store(strings.Contains(query, "execute ")) })
+	u.link.Tap(func(query string) { executed.Store(strings.Contains(query, "execute veche")) })
 	s.until(func() bool { u.remove(u.enter("job")); return executed.Load() })
 	return executed
 }

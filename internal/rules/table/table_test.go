@@ -121,3 +121,29 @@ func TestAbsence_LeavesTimeForARestore(t *testing.T) {
 		}
 	}
 }
+
+// Goal: a transaction takes as many requests as pass a slow line well within the TTL, and always one.
+func TestShare_LeavesRoomForRenewals(t *testing.T) {
+	for _, c := range []struct {
+		ttl         Time
+		bytes, want int
+	}{
+		{15 * second, 10, 256}, {15 * second, 1 << 10, 120}, {2 * second, 1 << 10, 16}, {500 * ms, 1 << 10, 8},
+		{3600 * second, 1 << 10, 128}, {15 * second, 1 << 20, 1},
+	} {
+		s, got := Share{TTL: c.ttl}, 0
+		for got < 1000 && s.Admits(c.bytes) {
+			got++
+		}
+		if got != c.want {
+			t.Errorf("with a TTL of %d ms, %d requests of %d bytes share, want %d", c.ttl/ms, got, c.bytes, c.want)
+		}
+	}
+}
+
+// Goal: requests are sent again only if they have certainly had no effect, and until each is alone.
+func TestSplit_RepeatsOnlyWhatIsUndone(t *testing.T) {
+	if Split(256, false) != 0 || Split(256, true) != 128 || Split(3, true) != 1 || Split(1, true) != 0 {
+		t.Error(Split(256, false), Split(256, true), Split(3, true), Split(1, true))
+	}
+}
