@@ -12,6 +12,9 @@ import (
 	"veche/internal/sys/process"
 )
 
+// longLinesMax is how many lines longer than a key may be on their way to the loop. That bounds their memory.
+const longLinesMax = 4
+
 // inputPipe is standard input. It can tell when it has been read to its present end.
 type inputPipe struct {
 	file    *os.File
@@ -55,13 +58,17 @@ func (s *stdio) read(in io.Reader) {
 	}
 	go func() {
 		defer close(lines)
-		for r := bufio.NewReader(in); ; {
+		for r, long := bufio.NewReader(in), make(slots, longLinesMax); ; {
 			line, whole, err := readLine(r)
 			if err != nil || string(line) == "close\n" { // a line without its end is dropped: it may be cut within a number
 				s.post(s.inputEnds)
 				return
 			}
-			lines <- func() { s.handle(line, whole) }
+			free := func() {}
+			if len(line) > keyMax {
+				free = long.take()
+			}
+			lines <- func() { s.handle(line, whole); free() }
 		}
 	}()
 	select {

@@ -17,7 +17,7 @@ func (s *stdio) noteReason(m message) {
 
 // tellTerms carries out the line history.
 func (s *stdio) tellTerms(m message) error {
-	return s.answerLater(func(ctx context.Context) []string {
+	return s.answerLater(m, func(ctx context.Context) []string {
 		terms, err := s.client.Terms(ctx, termhistory.Query{Election: m.election})
 		if isRefusal(err) {
 			return []string{"error", err.Error(), "history", m.n}
