@@ -53,6 +53,8 @@ release_tools() {
   imports 'pytest' || missing+=(python3-pytest)
   imports 'psycopg2' || missing+=(python3-psycopg2)
   imports 'gunicorn, gevent' && command -v gunicorn >/dev/null || missing+=(gunicorn python3-gevent)
+  command -v celery >/dev/null || missing+=(celery) # without a service
+  [ -d /usr/share/gocode/src/github.com/cloudflare/tableflip ] || missing+=(golang-github-cloudflare-tableflip-dev)
   command -v uwsgi_python3 >/dev/null || missing+=(uwsgi-plugin-python3) # without a service
   [ -f /usr/lib/python3/dist-packages/uwsgidecorators.py ] || missing+=(python3-uwsgidecorators)
   [ -x /usr/sbin/pgbouncer ] || missing+=(pgbouncer)
