@@ -257,16 +257,16 @@ func (a *trial) settle() journal.Term {
 }
 
 // checkVoters returns an error unless up to three pods vote, on as many machines as there can be.
-// With a witness, only two vote on two machines.
+// Only two vote on two machines.
 func (a *trial) checkVoters(r roster.Roster, pods map[string]string) error {
-	used, want, held := map[string]bool{}, min(a.replicas, 3), !a.version.peers
+	used, want := map[string]bool{}, min(a.replicas, 3)
 	for _, v := range r.Voters {
 		used[pods[v.Instance.Name]] = true
 	}
-	if held && machinesOf(pods) == 2 {
+	if machinesOf(pods) == 2 {
 		want = 2
 	}
-	if r.Next != nil || len(r.Voters) != want || used[""] || len(used) != machinesOf(pods) || held != (r.Timeout != 0) {
+	if r.Next != nil || len(r.Voters) != want || used[""] || len(used) != machinesOf(pods) || !r.Timed() {
 		return fmt.Errorf("the pods are %v, and the roster is %+v", pods, r)
 	}
 	return nil

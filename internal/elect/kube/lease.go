@@ -110,7 +110,7 @@ func (c *Client) Write(ctx context.Context, read *Lease, r roster.Roster) error 
 	if err != nil {
 		return err
 	}
-	body, err := read.with(string(text), &r, next)
+	body, err := read.with(string(text), next)
 	if err != nil {
 		return err
 	}
@@ -157,7 +157,7 @@ func (c *Client) callLease(ctx context.Context, q request) (*Lease, error) {
 
 // with returns the object with another annotation. It keeps the version, which the server compares, and the UID,
 // without which the write would create a deleted Lease again.
-func (l *Lease) with(text string, r *roster.Roster, next spec) ([]byte, error) {
+func (l *Lease) with(text string, next spec) ([]byte, error) {
 	var meta map[string]json.RawMessage
 	err := json.Unmarshal(l.object["metadata"], &meta)
 	if err != nil {
@@ -172,12 +172,7 @@ func (l *Lease) with(text string, r *roster.Roster, next spec) ([]byte, error) {
 	if object["metadata"], err = json.Marshal(meta); err != nil {
 		return nil, err
 	}
-	if r.Timed() {
-		object["spec"], err = json.Marshal(next)
-	} else if l.Roster.Timed() {
-		delete(object, "spec")
-	}
-	if err != nil {
+	if object["spec"], err = json.Marshal(next); err != nil {
 		return nil, err
 	}
 	return json.Marshal(object)

@@ -80,9 +80,7 @@ type secession struct {
 }
 
 // covered reports whether the member may serve.
-func (m *member) covered() bool {
-	return !m.c.rules.Timed() || m.c.millis() < m.cover
-}
+func (m *member) covered() bool { return m.c.millis() < m.cover }
 
 // hears reports whether the member takes a message.
 func (m *member) hears(kind raft.MessageKind) bool {

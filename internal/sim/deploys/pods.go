@@ -10,10 +10,8 @@ import (
 
 // newPod creates a pod with the first name that is free, as a StatefulSet does.
 func (w *world) newPod() *roster.Pod {
-	p := &roster.Pod{Marked: w.labelled, Template: "v1", Machine: fmt.Sprint("m", w.rand.IntN(w.machines))}
-	if w.hazard != untimedPods { // there, a second version gets no vote for minutes
-		p.Template = oneOf(w, "v1", "v1", "v2")
-	}
+	p := &roster.Pod{Marked: w.labelled, Machine: fmt.Sprint("m", w.rand.IntN(w.machines))}
+	p.Template = oneOf(w, "v1", "v1", "v2")
 	for k := 0; p.Name == "" || slices.ContainsFunc(w.pods, func(o *roster.Pod) bool { return o.Name == p.Name }); k++ {
 		p.Name = fmt.Sprint("app-", k)
 	}
@@ -28,7 +26,7 @@ func (w *world) deletePod(p *roster.Pod) {
 
 // episode is a careful deploy, or a loss that only a witness can mend, or some deploys and restarts in a storm.
 func (w *world) episode() {
-	switch kind, timed := w.rand.IntN(8), w.hazard != untimedPods; {
+	switch kind := w.rand.IntN(8); {
 	case kind == 0:
 		what := "careful deploy"
 		if w.oneIn(3) {
@@ -36,9 +34,9 @@ func (w *world) episode() {
 		}
 		w.checkLasts(what, func() { w.roll(false, true, w.checkDeployed) })
 		w.slowStart = 0
-	case kind == 1 && timed:
+	case kind == 1:
 		w.losePartner()
-	case kind < 4 && timed:
+	case kind < 4:
 		w.strand()
 	default:
 		w.setClimate(oneOf(w, calm, storm, storm, storm))

@@ -35,7 +35,7 @@ func startWitnessWorker(c *candidate, s diskless.Settings) *witnessWorker {
 func (k *witnessWorker) stepped(now diskless.Time) {
 	k.rules.Steward(k.steward.masters(), k.w.now < k.unfit)
 	m := k.member
-	if m == nil || !k.rules.Timed() {
+	if m == nil {
 		return
 	}
 	m.cover = k.rules.Summary(now).Covered
@@ -200,13 +200,10 @@ func (k *witnessWorker) listPods() {
 			pods = append(pods, *p)
 		}
 	}, func(ok bool) {
-		switch {
-		case ok:
+		if ok {
 			k.survey(pods)
-		case k.rules.Timed():
+		} else {
 			k.survey(nil)
-		default:
-			k.fail(false)
 		}
 	})
 }

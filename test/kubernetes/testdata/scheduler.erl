@@ -18,8 +18,6 @@ main() ->
     {ok, _} = application:ensure_all_started(?MODULE, permanent),
     ok.
 
-setting(["--ephemeral"]) -> {ephemeral, true};
-setting(["--peers", Peers]) -> {peers, Peers};
 setting(["--secret-file", File]) -> {secret_file, File};
 setting(["--witness", Witness]) -> {witness, Witness};
 setting(["--witness-timeout", Time]) -> {witness_timeout, milliseconds(Time)};

@@ -25,13 +25,13 @@
 //
 // # Without a timeout
 //
-// Candidates with --peers kubernetes: have no timeout and need no Cover, and nor does a Roster that has such a member.
-// Then only evidence allows a founding, and a voter also counts as gone if Kubernetes reports its pod as ended or does
-// not have it, unless it answers. That assumes that nothing runs in such a pod.
+// Up to e475cb19, candidates with --peers kubernetes: needed no Cover, and their Roster has no timeout. Only evidence
+// replaces it. A voter then also counts as gone if Kubernetes reports its pod as ended or does not have it, unless it
+// answers. That assumes that nothing runs in such a pod.
 //
-// Candidates that use DNS write no Roster. But they found no cluster while they list a pod of a Roster. Once all those
-// pods have ended, evidence therefore needs an answer from each pod whose template differs from the founder's.
+// Candidates with other settings write no Roster, and may have a cluster once all pods of a Roster have ended.
+// Evidence then needs an answer from each pod whose template differs from the founder's.
 //
 // Start reading with witness.go. survey.go is the founder's part, and roster.go the leader's. Package witness applies
-// them. explore_test.go visits all orders of events among a few pods, and timed_explore_test.go does so with clocks.
+// them. explore_test.go visits all orders of events among a few pods with clocks.
 package roster

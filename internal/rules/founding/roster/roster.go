@@ -20,9 +20,6 @@ const (
 	strayRevisionMax = 1 << 53
 )
 
-// StoreEpoch marks a Roster that candidates with the store hold together. The epochs of clusters are random.
-const StoreEpoch = 1
-
 // An InstanceID names where a candidate runs. In Kubernetes that is a pod, whose name may be used again, but not its
 // UID. Elsewhere the UID is that of a file which only one process can lock.
 type InstanceID struct {
@@ -53,8 +50,7 @@ type Roster struct {
 	Floor    int64 `json:"floor"`    // the revision at which the cluster has begun
 	Revision int64 `json:"revision"` // one that it has reached
 
-	// Timeout is the longest one of the members. It is 0 if one of them does not stop by itself, or may not.
-	// Releases that lack the field drop it.
+	// Timeout is the longest one of the members. It is 0 if they do not stop by themselves, as up to e475cb19.
 	Timeout Millis `json:"timeout,omitempty"`
 	Holder  string `json:"holder,omitempty"` // the pod that renews it, for operators
 }
@@ -66,7 +62,7 @@ func (r *Roster) Blank() bool { return r.Epoch == 0 }
 func (r *Roster) Vacant() bool { return r.Blank() || r.Closed }
 
 // Timed reports whether the recorded cluster stops unless it renews the Roster.
-func (r *Roster) Timed() bool { return r.Timeout != NoTimeout }
+func (r *Roster) Timed() bool { return r.Timeout != 0 }
 
 // Valid reports whether a candidate may have written the Roster.
 func (r *Roster) Valid() bool {
@@ -105,7 +101,7 @@ type Cluster struct {
 
 	Timeout   Millis // the longest of the members, with those that are about to be added
 	Holder    string
-	Uncovered bool // the leader has a timeout, and its cover has ended
+	Uncovered bool // the leader's cover has ended
 }
 
 // Records reports whether a leader has nothing to write. It writes before each proposal, and once in each term,
@@ -126,13 +122,10 @@ func (r *Roster) Record(known *Roster, c Cluster) (Roster, bool) {
 	if !r.Blank() && r.Epoch != known.Epoch {
 		return Roster{}, false
 	}
-	if r.Blank() && known.Timed() && c.Uncovered {
+	if r.Blank() && c.Uncovered {
 		return Roster{}, false // a successor's Roster may have been erased
 	}
 	ttl := max(r.TTL, known.TTL, c.TTL)
-	if r.Blank() && known.Term != c.Term && c.Timeout == NoTimeout {
-		ttl = TTLMax // an earlier leader may have allowed more than this one knows
-	}
 	return Roster{
 		Epoch: known.Epoch, Term: c.Term, Serial: max(r.Serial, known.Serial) + 1,
 		Voters: c.Voters, Next: c.Next, TTL: ttl, Floor: known.Floor, Revision: max(r.Revision, known.Revision, c.Revision),

@@ -52,6 +52,7 @@ func TestRecords_SeesEachDifference(t *testing.T) {
 		{"a new term", func(_ *Roster, c *Cluster) { c.Term++ }, false},
 		{"a pod was learnt", func(r *Roster, _ *Cluster) { r.Voters[0].Instance = InstanceID{} }, false},
 		{"a change was dropped", func(r *Roster, _ *Cluster) { r.Next = []Voter{b} }, false},
+		{"a change begins", func(_ *Roster, c *Cluster) { c.Next = []Voter{b} }, false},
 		{"a change is tried again", func(r *Roster, c *Cluster) { r.Next, c.Next = []Voter{b}, []Voter{b} }, false},
 		{"a longer TTL", func(_ *Roster, c *Cluster) { c.TTL++ }, false},
 		{"many writes", func(_ *Roster, c *Cluster) { c.Revision = revisionMargin / 2 }, false},
@@ -74,7 +75,7 @@ func TestRecord_LosesNothing(t *testing.T) {
 		"as known":              {earlier, earlier, written(5, 3, 20)},
 		"later than known":      {own, earlier, written(7, 4, 30)},
 		"reset in its term":     {Roster{}, own, written(7, 4, 30)},
-		"reset before its term": {Roster{}, earlier, written(5, TTLMax, 20)},
+		"reset before its term": {Roster{}, earlier, written(5, 3, 20)},
 		"another cluster":       {Roster{Epoch: 2}, own, Roster{}},
 	} {
 		got, ok := row.read.Record(&row.known, Cluster{Term: 2, Voters: []Voter{a}, Next: []Voter{b}, TTL: 2, Revision: 20})

@@ -29,7 +29,7 @@ type Answer struct {
 	Fresh  bool // no steward in its pod has known a cluster
 	Wary   bool // it has seen signs of a cluster that no Roster records
 
-	Timeout Millis `json:",omitempty"` // 0 unless its member stops without cover
+	Timeout Millis `json:",omitempty"` // after which its member stops without cover
 }
 
 // A Survey is the evidence of a founder. It was gathered in the order of these fields.
@@ -40,8 +40,7 @@ type Survey struct {
 	Foreign []string // the addresses of candidates that have other settings
 	Self    InstanceID
 
-	// The rest is zero unless the founder has a timeout.
-	Timeout  Millis
+	Timeout  Millis  // the founder's
 	Expired  bool    // the Deadline of its Watch has passed
 	Unlisted bool    // Pods may lack some that have a steward
 	TTL      Seconds // the longest that it has known of, in case the Roster was erased
@@ -91,13 +90,12 @@ func (s *Survey) Obstacle() Obstacle {
 		}
 	}
 	for _, a := range s.Answers {
-		mayServe := !s.Expired || r.Blank() && a.Timeout == NoTimeout
-		note(Live, a.Instance, a.Live && mayServe)
-		note(Seated, a.Instance, a.Seated && r.Blank() && mayServe)
+		note(Live, a.Instance, a.Live && !s.Expired)
+		note(Seated, a.Instance, a.Seated && r.Blank() && !s.Expired)
 	}
 	for _, voters := range [][]Voter{r.Voters, r.Next} {
 		left := slices.DeleteFunc(slices.Clone(voters), s.gone)
-		enough := 2*len(left) > len(voters) || s.timed() && len(voters) == 2 // one of a pair may Secede
+		enough := 2*len(left) > len(voters) || r.Timed() && len(voters) == 2 // one of a pair may Secede
 		for _, v := range left {
 			note(Majority, v.Instance, enough && !r.Closed && !s.Expired)
 		}
@@ -117,9 +115,6 @@ func (s *Survey) Obstacle() Obstacle {
 	}
 	return Obstacle{}
 }
-
-// timed reports whether the founder can wait out the recorded cluster, and so relies only on what pods answer.
-func (s *Survey) timed() bool { return s.Timeout != NoTimeout && s.Roster.Timed() }
 
 // Needs reports whether a pod must answer, since it may be part of a cluster that the Roster does not record.
 func (s *Survey) Needs(p Pod) bool {
@@ -147,11 +142,11 @@ func (s *Survey) gone(v Voter) bool {
 	if v.Instance.UID == "" || slices.ContainsFunc(s.Answers, func(a Answer) bool { return a.ID == v.ID }) {
 		return false
 	}
-	if s.timed() && s.Roster.Term == 0 && s.Roster.Wait != 0 && !s.Abandoned {
+	if s.Roster.Timed() && s.Roster.Term == 0 && s.Roster.Wait != 0 && !s.Abandoned {
 		return false // a founder that keeps crashing before it serves would found again at each start, and block the others
 	}
 	restarted := func(a Answer) bool { return a.Instance == v.Instance && port(a.Addr) == port(v.Addr) }
-	deleted := !s.Exists(v.Instance) && !s.Unlisted && !s.timed() // a deleted pod may run on
+	deleted := !s.Exists(v.Instance) && !s.Unlisted && !s.Roster.Timed() // a deleted pod may run on
 	return deleted || slices.ContainsFunc(s.Answers, restarted)
 }
 
@@ -179,7 +174,7 @@ func (s *Survey) Found(founder Voter, ttl Seconds, revision, date int64) (Roster
 	r := &s.Roster
 	wait := max(r.TTL, r.Wait)
 	erased := r.Blank() && (s.Expired || slices.ContainsFunc(s.Answers, func(a Answer) bool { return !a.Fresh }))
-	if slices.ContainsFunc(s.Answers, func(a Answer) bool { return a.Wary }) || erased && s.Timeout == NoTimeout {
+	if slices.ContainsFunc(s.Answers, func(a Answer) bool { return a.Wary }) {
 		wait = TTLMax
 	} else if erased {
 		wait = max(ttl, s.TTL)
@@ -189,12 +184,8 @@ func (s *Survey) Found(founder Voter, ttl Seconds, revision, date int64) (Roster
 		floor += revisionMargin
 	}
 	floor = max(floor, date)
-	founded := Roster{
+	return Roster{
 		Epoch: founder.ID, Serial: r.Serial + 1, Voters: []Voter{founder}, TTL: ttl, Wait: wait,
-		Floor: floor, Revision: floor,
-	}
-	if founded.Timeout = s.Timeout; s.Timeout != NoTimeout {
-		founded.Holder = founder.Instance.Name
-	}
-	return founded, true
+		Floor: floor, Revision: floor, Timeout: s.Timeout, Holder: founder.Instance.Name,
+	}, true
 }

@@ -40,6 +40,7 @@ func TestObstacle_NamesItsPods(t *testing.T) {
 		"its pod is unknown":        {facts{func(s *Survey) { s.Roster.Voters[0].Instance = InstanceID{} }}, Majority, ""},
 		"closed":                    {facts{func(s *Survey) { s.Roster.Closed = true }}, None, ""},
 		"in both sets":              {facts{func(s *Survey) { s.Roster.Next = []Voter{b, c} }}, Majority, "b c"},
+		"half of the voters":        {facts{ended, func(s *Survey) { s.Roster.Voters = []Voter{b, c} }}, None, ""},
 		"a live cluster":            {facts{ended, says(Answer{Voter: c, Live: true})}, Live, "c"},
 		"a learner is left":         {facts{ended, says(Answer{Voter: c, Seated: true})}, None, ""},
 		"other settings":            {facts{ended, func(s *Survey) { s.Foreign = []string{b.Addr, c.Addr} }}, Foreign, "c"},
@@ -69,6 +70,10 @@ func TestWithout_LeavesTheSurvey(t *testing.T) {
 	if with.Cause != None || other.Cause != Majority || s.Obstacle().Cause != Majority {
 		t.Errorf("with the voter's pledge %+v, with another %+v, with none %+v", with, other, s.Obstacle())
 	}
+	s.Roster, s.Pods = Roster{}, s.Pods[:2]
+	if with := s.Without([]raft.NodeID{b.ID}).Obstacle(); with.Cause != None || s.Obstacle().Cause != Seated {
+		t.Errorf("on a blank Roster, with the member's pledge %+v, with none %+v", with, s.Obstacle())
+	}
 }
 
 // Goal: a founder waits no longer than it must, and begins above all that it knows of.
@@ -80,12 +85,12 @@ func TestFound_WaitsAndBeginsAbove(t *testing.T) {
 		wait           Seconds
 		floor          int64
 	}{
-		"first start":      {own: Answer{Fresh: true}, date: 50, floor: 50},
-		"after DNS":        {own: Answer{Fresh: true, Wary: true}, date: day, wait: TTLMax, floor: day},
-		"after a reset":    {revision: 70, date: 50, wait: TTLMax, floor: 71 + revisionMargin},
-		"after a kill":     {read: Roster{Epoch: 9, TTL: 3, Revision: 80}, revision: 70, wait: 3, floor: 81 + revisionMargin},
-		"killed in a wait": {read: Roster{Epoch: 9, TTL: 3, Wait: 4}, date: day, wait: 4, floor: day},
-		"closed":           {read: Roster{Epoch: 9, Closed: true, Revision: 80}, floor: 81},
+		"first start":          {own: Answer{Fresh: true}, date: 50, floor: 50},
+		"after other settings": {own: Answer{Fresh: true, Wary: true}, date: day, wait: TTLMax, floor: day},
+		"after a reset":        {revision: 70, date: 50, wait: 2, floor: 71 + revisionMargin},
+		"after a kill":         {read: Roster{Epoch: 9, TTL: 3, Revision: 80}, revision: 70, wait: 3, floor: 81 + revisionMargin},
+		"killed in a wait":     {read: Roster{Epoch: 9, TTL: 3, Wait: 4}, date: day, wait: 4, floor: day},
+		"closed":               {read: Roster{Epoch: 9, Closed: true, Revision: 80}, floor: 81},
 	} {
 		s := Survey{Roster: row.read, Answers: []Answer{row.own}}
 		if r, ok := s.Found(a, 2, row.revision, row.date); !ok || r.Wait != row.wait || r.Floor != row.floor || r.TTL != 2 {

@@ -2,7 +2,10 @@ package roster
 
 import "veche/raft"
 
-// How the candidates of the world with clocks use the rule.
+// How the candidates use the rule.
+
+// A mistake breaks a condition that the rule puts on its caller.
+type mistake string
 
 const (
 	coversFromAnswer   mistake = "count the cover from the answer"
@@ -30,10 +33,7 @@ func (e *timedExplorer) read(p int) *Roster {
 	}
 	e.note("a claim is read back", at.claims && id(r.Epoch) == at.id)
 	e.note("a secession is read back", at.fence != 0 && id(r.Epoch) == at.fence)
-	if e.know(p, e.stored); e.timeout(p) == 0 {
-		return r
-	}
-	if at.cover.Read(present, r); at.watch.Saw(answered, thisVersion) {
+	if e.know(p, e.stored); at.watch.Saw(answered, thisVersion) {
 		e.note("a fence is lifted", at.fence != 0)
 		at.fence = 0
 	}
@@ -99,9 +99,8 @@ func (e *timedExplorer) claim(p int, v view) bool {
 	known := &e.texts[at.known]
 	deadline := at.watch.Deadline(r, known, e.timeout(p))
 	s := Survey{Roster: *r, Self: at.id.voter().Instance, Pods: e.pooled.Pods[:0], Answers: e.pooled.Answers[:0]}
-	if s.Timeout = e.timeout(p); s.Timeout != 0 {
-		s.Expired, s.Unlisted, s.TTL = deadline != 0 && present >= deadline, !v.listed, max(known.TTL, known.Wait)
-	}
+	s.Timeout, s.TTL = e.timeout(p), max(known.TTL, known.Wait)
+	s.Expired, s.Unlisted = deadline != 0 && present >= deadline, !v.listed
 	silent := false
 	for q := range e.pods {
 		other := &e.pods[q]
@@ -123,6 +122,7 @@ func (e *timedExplorer) claim(p int, v view) bool {
 		e.note("a blank Roster is outwaited", s.Expired && silent && r.Blank())
 		e.note("a long timeout is outwaited", s.Expired && r.Timeout > s.Timeout)
 		e.note("a founding on evidence", !s.Expired)
+		e.note("a founding beside a silent member", silent)
 		e.note("a founding without a Wait", next.Wait == 0)
 		at.claims, at.text = true, e.text(next)
 	}
@@ -140,7 +140,7 @@ func (e *timedExplorer) date() int64 {
 // secede reads the Roster, and reports whether the candidate then asks the witness to stand in for its partner.
 func (e *timedExplorer) secede(p int) bool {
 	at, r := &e.pods[p], e.read(p)
-	if at.seat == 0 || e.timeout(p) == 0 || !r.Pairs(raft.NodeID(at.id)) {
+	if at.seat == 0 || !r.Pairs(raft.NodeID(at.id)) {
 		return false
 	}
 	if at.fence == 0 {
@@ -178,9 +178,9 @@ func (e *timedExplorer) entry(p int, c *leadership, next change, silent bool) Cl
 		case q == p:
 		case c.members[q] == 0 && (next.members[q] == 0 || e.mistake == addsUnrecorded):
 		case !silent || c.members[q] == 0:
-			timeout = Longest(timeout, e.timeout(q))
+			timeout = max(timeout, e.timeout(q))
 		case e.mistake != forgetsSilent:
-			timeout = Longest(timeout, e.texts[e.pods[p].known].Timeout)
+			timeout = max(timeout, e.texts[e.pods[p].known].Timeout)
 		}
 	}
 	if e.mistake == votesUnrecorded {
@@ -199,16 +199,14 @@ func (e *timedExplorer) record(p int, c *leadership, next change, silent bool) (
 	var written Roster
 	if !c.waits && c.next == (trio{}) {
 		written, ok = r.Record(known, e.entry(p, c, next, silent))
-	} else if e.timeout(p) != 0 && known.Timeout != 0 && (!r.Blank() || e.covered(p)) && next == (change{}) {
+	} else if (!r.Blank() || e.covered(p)) && next == (change{}) {
 		written, ok = r.Renew(known, c.waits)
 		e.note("a founder renews", ok && c.waits)
 		e.note("a renewal during a change", ok && !c.waits)
 	}
 	if ok {
 		e.note("a leader writes a blank Roster again", r.Blank())
-		e.note("the timeout falls", written.Timeout != 0 && written.Timeout < r.Timeout)
-		e.note("the timeout is dropped", written.Timeout == 0 && r.Timeout != 0)
-		e.note("the timeout is set", written.Timeout != 0 && r.Timeout == 0 && !r.Blank())
+		e.note("the timeout falls", written.Timeout < r.Timeout)
 		at.text, at.change = e.text(written), next
 	}
 	return ok
@@ -244,7 +242,7 @@ func (e *timedExplorer) hear(p int) {
 	if at.request = (request{}); e.mistake == coversFromAnswer {
 		q.sent = present
 	}
-	if e.know(p, q.text); e.timeout(p) != 0 && q.sent != longAgo {
+	if e.know(p, q.text); q.sent != longAgo {
 		at.cover.Wrote(q.sent)
 	}
 	if c := e.leadershipOf(p); c != nil && q.change != (change{}) {
@@ -266,7 +264,7 @@ func (e *timedExplorer) giveUp(p int) {
 // inherit passes the cover of one candidate to another, by an answer that was held for some ticks.
 func (e *timedExplorer) inherit(p, from int, ticks uint8) bool {
 	at, other := &e.pods[p], &e.pods[from]
-	if e.timeout(p) == 0 || other.cover.Renewed == 0 || e.texts[at.known].Epoch != e.texts[other.known].Epoch {
+	if other.cover.Renewed == 0 || e.texts[at.known].Epoch != e.texts[other.known].Epoch {
 		return false
 	}
 	before := at.cover
@@ -284,9 +282,7 @@ func (e *timedExplorer) close(p int, idle bool) bool {
 		return false
 	}
 	closed, ok := e.texts[e.stored].Close(raft.NodeID(at.id), idle, int64(c.revision))
-	if c.promised = c.promised && !idle; e.timeout(p) == 0 {
-		closed.Timeout = 0
-	}
+	c.promised = c.promised && !idle
 	if e.restart(p); ok {
 		e.pods[p].late = e.text(closed)
 	}

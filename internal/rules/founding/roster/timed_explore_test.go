@@ -1,23 +1,28 @@
 package roster
 
 import (
+	"flag"
 	"strings"
 	"testing"
 
 	"veche/internal/dev/reach"
 )
 
+var larger = flag.Bool("larger", false, "explore scopes with millions of states")
+
 const (
+	twoMasters = "two clusters may have a master"
 	tokenFalls = "a token falls"
 	entryLost  = "a secession loses a committed entry"
 )
 
-// A timedScope bounds what happens in the world with clocks.
+// A timedScope bounds what happens.
 type timedScope struct {
 	seats      string // for each pod: v is a voter, l a learner, c a Fresh candidate, and n may start later
-	timeouts   string // for each pod: s is short, l long, and - none; all are short by default
+	timeouts   string // for each pod: s is short and l long; all are short by default
 	events     timedBudget
 	foreigners bool // only pods that begin without a seat may found a cluster
+	leftBehind bool // the first Roster has no timeout, and its members need no cover
 	mistake    mistake
 }
 
@@ -49,8 +54,13 @@ func newTimedExplorer(s timedScope) *timedExplorer {
 			}
 		}
 		wrote(e.record(0, c, change{}, false))
+		if r := e.texts[e.stored]; s.leftBehind {
+			r.Timeout = 0
+			e.store(e.text(r))
+		}
 		for p := range s.seats {
-			e.pods[p].known = min(e.pods[p].known, 1) * e.stored
+			at := &e.pods[p]
+			at.known, at.old = min(at.known, 1)*e.stored, s.leftBehind && at.seat != 0
 		}
 	}
 	e.settle()
@@ -130,12 +140,18 @@ func TestClocks_DifferentTimeouts(t *testing.T) {
 		"a long timeout is outwaited", "the timeout falls")
 }
 
-// Goal: no cluster is waited out while it has a member without a timeout, which may lead, and may come and go.
-func TestClocks_MembersWithoutTimeout(t *testing.T) {
-	checkTimed(t,
-		timedScope{seats: "vvc", timeouts: "s-s", foreigners: true, events: timedBudget{claims: 1, changes: 3}},
-		timedScope{seats: "vvc", timeouts: "s-s", events: timedBudget{claims: 1, changes: 3, delays: 1}},
-		"the timeout is set", "the timeout is dropped", "a member is outwaited")
+// Goal: a Roster without a timeout is never waited out, and is replaced once a majority of its voters is gone.
+func TestClocks_LeftBehind(t *testing.T) {
+	checkTimed(t, timedScope{seats: "vvv", leftBehind: true, events: timedBudget{claims: 1, ends: 1, restarts: 2}},
+		timedScope{seats: "vvv", leftBehind: true, events: timedBudget{claims: 2, ends: 2, restarts: 3, delays: 1}},
+		"a founding on evidence", "a founding beside a silent member")
+}
+
+// Goal: no founder begins on evidence beside a cluster whose voters change, or whose last voter closes the Roster.
+func TestClocks_Changes(t *testing.T) {
+	checkTimed(t, timedScope{seats: "vll", events: timedBudget{claims: 1, changes: 1, closes: 1}},
+		timedScope{seats: "vvl", events: timedBudget{claims: 1, changes: 2, closes: 1, restarts: 1}},
+		"the voters change", "a founding on evidence", "a founding beside a silent member")
 }
 
 // Goal: a last voter spares its successor the timeout, and the Wait only if no term is left.
@@ -183,7 +199,7 @@ func TestClocks_MistakesOfTheCaller(t *testing.T) {
 		skipsFence:         {seats: "vv", events: timedBudget{secessions: 1, delays: 1, resets: 1, changes: 1}},
 		votesUnrecorded:    {seats: "vv", events: timedBudget{secessions: 1, changes: 1}},
 		addsUnrecorded:     {seats: "vcc", timeouts: "sls", events: timedBudget{claims: 1, changes: 1}},
-		addsUnwritten:      {seats: "vlc", timeouts: "s-s", events: timedBudget{claims: 1, changes: 2, delays: 1}},
+		addsUnwritten:      {seats: "vlc", timeouts: "sls", events: timedBudget{claims: 1, changes: 2, delays: 1}},
 		forgetsSilent:      {seats: "vlc", timeouts: "sls", events: timedBudget{claims: 1}},
 		servesRemoved:      {seats: "vlc", timeouts: "sls", events: timedBudget{claims: 1, changes: 1}},
 	} {

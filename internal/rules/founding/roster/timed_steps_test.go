@@ -1,5 +1,23 @@
 package roster
 
+import "fmt"
+
+type step struct {
+	what string
+	pod  int
+}
+
+func (s step) String() string { return fmt.Sprintf("%c: %s", 'a'+s.pod, s.what) }
+
+// spend takes one from a budget, and reports false if that is used up.
+func spend(left *uint8) bool {
+	if *left == 0 {
+		return false
+	}
+	*left--
+	return true
+}
+
 // steps visits each world that can follow one.
 func (e *timedExplorer) steps(from *timedWorld, visit func(step, *timedWorld)) {
 	e.timedWorld, e.from, e.visit = *from, from, visit
@@ -10,7 +28,7 @@ func (e *timedExplorer) steps(from *timedWorld, visit func(step, *timedWorld)) {
 		e.took(0, "the Roster is erased")
 	}
 	for p := range len(e.seats) {
-		if e.podSteps(p); !e.pods[p].runs() {
+		if e.podSteps(p); !e.pods[p].runs() || e.pods[p].old {
 			continue
 		}
 		if e.memberSteps(p); e.pods[p].text != 0 {
@@ -119,8 +137,8 @@ func (e *timedExplorer) founderSteps(p int) {
 	var sent text
 	for k := range uint8(2 << len(e.seats)) {
 		v := view{answers: k >> 1, listed: k&1 == 0}
-		lacks := e.stored == 0 && e.events.forces != 0 // the rule assumes that a list is complete then
-		if v.answers&(1<<p) != 0 || v.listed && lacks || !v.listed && e.timeout(p) == 0 || !spend(&e.left.claims) {
+		lacks := (e.stored == 0 || e.leftBehind) && e.events.forces != 0 // the rule assumes that a list is complete then
+		if v.answers&(1<<p) != 0 || v.listed && lacks || !spend(&e.left.claims) {
 			continue
 		}
 		claims := e.claim(p, v) && e.pods[p].text != sent
@@ -226,7 +244,7 @@ func (e *timedExplorer) recovers(p int) bool {
 	if r.Blank() && !known.Blank() {
 		r = known
 	}
-	if !at.runs() || e.timeout(p) == 0 || !r.Blank() && r.Timeout == 0 {
+	if !at.runs() || !r.Blank() && !r.Timed() {
 		return true // only evidence helps then
 	}
 	key := outlook{process: *at, stored: e.stored}

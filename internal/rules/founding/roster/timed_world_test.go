@@ -3,9 +3,11 @@ package roster
 import (
 	"encoding/binary"
 	"slices"
+
+	"veche/raft"
 )
 
-// The world of the explorer with clocks. Time passes in ticks. The short timeout takes two of them on a fast clock, and
+// The world of the explorer. Time passes in ticks. The short timeout takes two of them on a fast clock, and
 // a term or a founder's Wait takes one. Any step may be put off for ever. The world assumes the worst:
 //
 //   - Each clock is slow for a Cover, and a tenth faster for a Watch and for an answer that is held.
@@ -23,6 +25,30 @@ const (
 
 	timedPods, timedClusters = 3, 5
 	thisVersion, oldVersion  = "this", "old"
+	shortTTL                 = 1
+	day                      = 100 * revisionMargin // lies between the dates of two foundings
+)
+
+// An id has the number of its pod in the upper half.
+type id uint8
+
+func firstID(pod int) id { return id(pod<<4 + 1) }
+
+func (i id) voter() Voter {
+	addr := [timedPods]string{"a:1", "b:1", "c:1"}[i>>4]
+	return Voter{ID: raft.NodeID(i), Addr: addr, Instance: InstanceID{addr[:1], addr[:1]}}
+}
+
+// A text is an index into the explorer's texts. The first one is blank.
+type text uint16
+
+type phase uint8
+
+const (
+	unborn phase = iota
+	running
+	forced // its object is deleted, but it runs and answers
+	deleted
 )
 
 // unwatched has seen only an earlier version.
@@ -31,7 +57,14 @@ var unwatched = Watch{version: oldVersion, since: longAgo}
 // A trio has at most one id of each pod.
 type trio [timedPods]id
 
-func (s trio) voters() []Voter { return set{s[0], s[1], s[2]}.voters() }
+func (s trio) voters() (all []Voter) {
+	for _, i := range s {
+		if i != 0 {
+			all = append(all, i.voter())
+		}
+	}
+	return all
+}
 
 // A change is the members and the voters that a leader is to propose. Each is zero if it stays as it is.
 type change struct{ members, voters trio }
@@ -56,6 +89,7 @@ type process struct {
 	fence  id   // the epoch with which it wants to secede
 	claims bool // it has sent a Roster that names it as the founder
 	used   bool // it is not Fresh
+	old    bool // its member needs no cover, and it only answers
 }
 
 func (p *process) runs() bool { return p.phase == running || p.phase == forced }
@@ -146,17 +180,14 @@ func (e *timedExplorer) text(r Roster) text {
 }
 
 func (e *timedExplorer) timeout(p int) Millis {
-	switch e.timeouts[p] {
-	case 's':
-		return shortTimeout
-	case 'l':
+	if e.timeouts[p] == 'l' {
 		return longTimeout
 	}
-	return 0
+	return shortTimeout
 }
 
 func (e *timedExplorer) covered(p int) bool {
-	return e.timeout(p) == 0 || present < e.pods[p].cover.Until(e.timeout(p))
+	return e.pods[p].old || present < e.pods[p].cover.Until(e.timeout(p))
 }
 
 // leadershipOf returns the cluster in which a candidate has a member, or nil.

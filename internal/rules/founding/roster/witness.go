@@ -12,23 +12,12 @@ type Millis int64
 // graceTime is how long a founder leaves to the old leader once the witness answers again.
 const graceTime Millis = 3000
 
-// NoTimeout is the timeout of a member that never stops by itself, as with --peers kubernetes:.
-const NoTimeout Millis = 0
-
-// Longest returns the longer of two timeouts.
-func Longest(a, b Millis) Millis {
-	if a == NoTimeout || b == NoTimeout {
-		return NoTimeout
-	}
-	return max(a, b)
-}
-
 // A Cover says until when a member may serve. The zero value covers nothing.
 type Cover struct {
 	Renewed Millis // when the latest renewal that is known was sent, or earlier
 }
 
-// Until returns when the cover of a member with a timeout ends. The rest is a margin for the speed of clocks.
+// Until returns when the cover ends, given the member's timeout. The rest is a margin for the speed of clocks.
 func (c Cover) Until(timeout Millis) Millis {
 	if c.Renewed == 0 {
 		return 0
@@ -38,14 +27,6 @@ func (c Cover) Until(timeout Millis) Millis {
 
 // Wrote records a write of the member's cluster that has succeeded.
 func (c *Cover) Wrote(sent Millis) { c.Renewed = max(c.Renewed, sent) }
-
-// Read records a read of a Roster of the member's cluster. If it has no timeout, no founder replaces it
-// merely because time has passed.
-func (c *Cover) Read(sent Millis, r *Roster) {
-	if !r.Blank() && !r.Timed() {
-		c.Renewed = max(c.Renewed, sent)
-	}
-}
 
 // Heard records the answer to a request that was sent at the time asked. When the request
 // arrived, the other member's latest renewal had some age. It is negative if that renewal came later.
@@ -95,10 +76,10 @@ func (w *Watch) Deadline(read, known *Roster, own Millis) Millis {
 	case !read.Blank():
 	case known.Vacant():
 		timeout = own
-	default:
-		timeout = Longest(own, known.Timeout)
+	case known.Timed():
+		timeout = max(own, known.Timeout)
 	}
-	if own == NoTimeout || timeout == NoTimeout || w.since == 0 || w.failed {
+	if timeout == 0 || w.since == 0 || w.failed {
 		return 0
 	}
 	if w.resumed == 0 {

@@ -15,15 +15,6 @@ func TestRoster_KeepsTheJSONOfTheWitness(t *testing.T) {
 	}
 }
 
-// Goal: a member without a timeout outlasts any other.
-func TestLongest_ZeroIsForEver(t *testing.T) {
-	for _, row := range [][3]Millis{{5, 7, 7}, {7, 5, 7}, {0, 5, 0}, {5, 0, 0}} {
-		if got := Longest(row[0], row[1]); got != row[2] {
-			t.Errorf("the longest of %d and %d is %d", row[0], row[1], got)
-		}
-	}
-}
-
 // Goal: each event gives cover from the earliest moment that it shows, and for nine tenths of the timeout.
 func TestCover_EndsBeforeTheTimeout(t *testing.T) {
 	other := Cover{Renewed: 70_000} // on another clock
@@ -31,14 +22,11 @@ func TestCover_EndsBeforeTheTimeout(t *testing.T) {
 		event func(*Cover)
 		until Millis
 	}{
-		"nothing":                  {func(*Cover) {}, 0},
-		"a write":                  {func(c *Cover) { c.Wrote(1000) }, 10_000},
-		"an earlier one":           {func(c *Cover) { c.Wrote(1000); c.Wrote(500); c.Heard(900, 0) }, 10_000},
-		"a read":                   {func(c *Cover) { c.Read(1000, &Roster{Epoch: 1, Timeout: 10_000}) }, 0},
-		"a read without a timeout": {func(c *Cover) { c.Read(1000, &Roster{Epoch: 1}) }, 10_000},
-		"a blank read":             {func(c *Cover) { c.Read(1000, &Roster{}) }, 0},
-		"an answer":                {func(c *Cover) { c.Heard(1000, other.Age(70_300, 0)) }, 9698},
-		"a held answer":            {func(c *Cover) { c.Heard(1000, other.Age(70_000, 1000)) }, 10_898},
+		"nothing":        {func(*Cover) {}, 0},
+		"a write":        {func(c *Cover) { c.Wrote(1000) }, 10_000},
+		"an earlier one": {func(c *Cover) { c.Wrote(1000); c.Wrote(500); c.Heard(900, 0) }, 10_000},
+		"an answer":      {func(c *Cover) { c.Heard(1000, other.Age(70_300, 0)) }, 9698},
+		"a held answer":  {func(c *Cover) { c.Heard(1000, other.Age(70_000, 1000)) }, 10_898},
 	} {
 		var c Cover
 		if row.event(&c); c.Until(10_000) != row.until {
@@ -57,7 +45,6 @@ func TestDeadline_TakesTheRecordedTimeout(t *testing.T) {
 		"a longer one":              {long, long, 12, 130},
 		"a shorter one":             {short, short, 12, 105},
 		"none":                      {endless, endless, 12, 0},
-		"the founder has none":      {long, long, 0, 0},
 		"blank":                     {own: 12, deadline: 112},
 		"blank after a longer one":  {known: long, own: 12, deadline: 130},
 		"blank after a shorter one": {known: short, own: 12, deadline: 112},
@@ -146,7 +133,6 @@ func TestObstacle_WithATimeout(t *testing.T) {
 	type facts []func(*Survey)
 	says := func(x Answer) func(*Survey) { return func(s *Survey) { s.Answers = append(s.Answers, x) } }
 	restarted := func(v Voter) func(*Survey) { return says(Answer{Voter: Voter{99, v.Addr, v.Instance}}) }
-	seated := func(timeout Millis) func(*Survey) { return says(Answer{Voter: b, Seated: true, Timeout: timeout}) }
 	expired := func(s *Survey) { s.Expired = true }
 	blank := func(s *Survey) { s.Roster = Roster{} }
 	unlisted := func(s *Survey) { s.Pods, s.Unlisted = nil, true }
@@ -168,8 +154,7 @@ func TestObstacle_WithATimeout(t *testing.T) {
 		"one of a pair has restarted":   {facts{pair, restarted(b)}, Majority},
 		"both have restarted":           {facts{pair, restarted(b), restarted(c)}, None},
 		"blank, without a list":         {facts{blank, unlisted}, Unknown},
-		"blank and outwaited":           {facts{blank, expired, seated(12)}, None},
-		"a seat without a timeout":      {facts{blank, expired, seated(0)}, Seated},
+		"blank and outwaited":           {facts{blank, expired, says(Answer{Voter: b, Seated: true})}, None},
 		"other settings":                {facts{expired, func(s *Survey) { s.Foreign = []string{c.Addr} }}, Foreign},
 	} {
 		s := silence()

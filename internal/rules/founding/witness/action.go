@@ -18,7 +18,7 @@ const (
 )
 
 // pace keeps the surveys of a candidate apart. There may be hundreds of candidates without a leader.
-// So those that are Timed only read the Roster, and list the pods only if a founding may follow.
+// So they only read the Roster, and list the pods only if a founding may follow.
 type pace struct {
 	quiet   Time // it makes no survey before then, until the Deadline
 	retryAt Time // the same after the Deadline
@@ -53,10 +53,8 @@ func (n *Node) looks(now Time) bool {
 		return true
 	case n.Seat != nil:
 		return age >= lookEvery
-	case n.allTimed():
+	case !n.needsEvidence():
 		return n.watches(now)
-	case n.Led(now) && n.failure == "":
-		return false // the leader tells it all
 	default:
 		return age >= lookEvery
 	}
@@ -83,7 +81,7 @@ func (n *Node) surveys(now Time) bool {
 		return false
 	case n.Leads():
 		return n.DesiredRole != diskless.Stay && n.Last() // it looks for a successor
-	case n.allTimed() && !n.seeksEvidence(now):
+	case !n.needsEvidence() && !n.seeksEvidence(now):
 		return false
 	case n.Seat != nil:
 		return now-n.ledAt >= surveyAfter
@@ -125,7 +123,7 @@ func (n *Node) pauseSurveys(now Time, asked int) {
 // restAfter records a survey that has founded nothing. The pause before the next list grows with the wait,
 // and the faster the more pods there are.
 func (n *Node) restAfter(now Time, s *roster.Survey) {
-	if !n.allTimed() {
+	if n.needsEvidence() {
 		return
 	}
 	pods := Time(max(len(s.Pods), 2))

@@ -1,11 +1,8 @@
 package witness
 
-import (
-	"veche/internal/rules/founding/diskless"
-	"veche/internal/rules/founding/roster"
-)
+import "veche/internal/rules/founding/diskless"
 
-// CoveredUntil returns until when the member of the present Seat may serve, if the candidate has a timeout.
+// CoveredUntil returns until when the member of the present Seat may serve.
 func (n *Node) CoveredUntil() Time {
 	until := n.cover.Until(n.own.Timeout)
 	if n.taken {
@@ -16,14 +13,14 @@ func (n *Node) CoveredUntil() Time {
 
 // Inherit records the cover in the answer to a Status that was made at the time asked.
 func (n *Node) Inherit(asked Time, c *Status) {
-	if p := c.Pod; n.Timed() && p != nil && p.RenewalAge != nil && p.Epoch == n.known.Epoch {
+	if p := c.Pod; p != nil && p.RenewalAge != nil && p.Epoch == n.known.Epoch {
 		n.cover.Heard(asked, *p.RenewalAge)
 	}
 }
 
 // renewalAge returns PodStatus.RenewalAge for an answer that was held for some time.
 func (n *Node) renewalAge(now, held Time) *Time {
-	if !n.Timed() || n.cover.Renewed == 0 {
+	if n.cover.Renewed == 0 {
 		return nil
 	}
 	return new(n.cover.Age(now, held))
@@ -40,7 +37,7 @@ func (n *Node) Held(now, held Time, answer *Status) {
 func (n *Node) lags(now Time, p *diskless.PodStatus) bool {
 	own := n.renewalAge(now, 0)
 	switch {
-	case own == nil, p.Timeout == roster.NoTimeout:
+	case own == nil:
 		return false
 	case p.RenewalAge == nil:
 		return true

@@ -15,8 +15,8 @@
 //	13.0 s  b still reads the same version, and writes a roster of its own   founder.go
 //	15.5 s  b has waited for the TTL, and serves
 //
-// A candidate of the last release with --peers kubernetes: is not Timed. It needs no cover, so nothing but evidence
-// ends its cluster. Such pods must be able to roll to --witness, so internal/sim/deploys runs them beside the others.
+// Up to e475cb19, candidates with --peers kubernetes: wrote a roster without a timeout, and needed no cover. No
+// candidate joins such a cluster, and nothing but evidence replaces the roster that it has left behind.
 //
 // A pod is the place of one candidate, which outlasts its restarts.
 //

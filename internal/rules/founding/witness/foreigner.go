@@ -1,7 +1,5 @@
 package witness
 
-import "slices"
-
 // In a rolling deploy from --peers to --witness, the old cluster writes no Roster, and serves on beside the first new
 // candidate. But it keeps dialing that candidate's port, where one of its voters used to be.
 
@@ -20,8 +18,5 @@ func (n *Node) Dialed(now Time, o Foreigner) {
 
 // foreignerServes reports whether the cluster of a Foreigner may have had a leader within the timeout.
 func (n *Node) foreignerServes(now Time) bool {
-	if !n.known.Timed() && slices.Contains(n.recorded(), n.foreigner.Addr) {
-		return false // it has --peers kubernetes:, and the Roster accounts for it
-	}
 	return n.foreignerLed != 0 && now-n.foreignerLed < n.own.Timeout
 }

@@ -28,10 +28,10 @@ func (n *Node) Entry(now Time, confirmed raft.Term) Entry {
 		}
 		return Entry{}
 	}
-	// With a timeout, a write comes before each change. An earlier one with a lower timeout may be under way.
-	if n.read.Records(c) && !renews && (changes == nil || !n.Timed()) {
+	// A write comes before each change. An earlier one with a lower timeout may be under way.
+	if n.read.Records(c) && !renews && changes == nil {
 		n.grants = n.read.TTL // the answer to that write may have been lost
-		return Entry{Changes: changes}
+		return Entry{}
 	}
 	if r, ok := n.read.Record(&n.known, c); ok {
 		return Entry{&r, changes}
@@ -42,7 +42,7 @@ func (n *Node) Entry(now Time, confirmed raft.Term) Entry {
 // unrecorded reports whether the candidate leads, and has an Entry to make.
 func (n *Node) unrecorded(now Time) bool {
 	c, changes, ok := n.toRecord(now)
-	if n.allTimed() && !n.mayRenew(now) {
+	if !n.mayRenew(now) {
 		return false
 	}
 	return ok && (changes != nil || !n.read.Records(c) || n.grants < n.read.TTL)
@@ -56,9 +56,7 @@ func (n *Node) toRecord(now Time) (c roster.Cluster, changes []raft.Change, ok b
 	}
 	c = roster.Cluster{Term: m.Term, Voters: n.votersOf(&m.Config), TTL: n.wants, Revision: m.Revision}
 	changes = n.Upkeep(now)
-	if n.Timed() {
-		c.Timeout, c.Holder, c.Uncovered = n.timeoutOf(&m.Config), n.own.Instance.Name, now >= n.CoveredUntil()
-	}
+	c.Timeout, c.Holder, c.Uncovered = n.timeoutOf(&m.Config), n.own.Instance.Name, now >= n.CoveredUntil()
 	if changes == nil {
 		return c, nil, true
 	}
@@ -98,9 +96,9 @@ func (n *Node) timeoutOf(configs ...*raft.Configuration) Time {
 	for _, c := range configs {
 		for _, m := range c.Members {
 			if r := n.PeerTable.Reports[diskless.CandidateID(m.ID)]; r != nil && r.Pod != nil {
-				longest = roster.Longest(longest, r.Pod.Timeout)
+				longest = max(longest, r.Pod.Timeout)
 			} else if m.ID != n.Member.Self {
-				longest = roster.Longest(longest, n.known.Timeout)
+				longest = max(longest, n.known.Timeout)
 			}
 		}
 	}

@@ -40,6 +40,9 @@ func explainObstacle(o roster.Obstacle, s *roster.Survey, replies []Reply, waite
 	case o.Cause == roster.Live && s.Roster.Blank():
 		return "the roster in the Lease is blank, and a cluster runs in " + few(o.Pods) +
 			"; its leader must write the roster again"
+	case o.Cause == roster.Live && !s.Roster.Timed():
+		return "a cluster with --peers kubernetes: runs in " + few(o.Pods) + ", and this release cannot join it; " +
+			"stop all its candidates, or move them to --witness with the release 6506bfc4 first"
 	case o.Cause == roster.Live:
 		return "a cluster runs in " + few(o.Pods) + ", and this candidate has not reached its leader"
 	case o.Cause == roster.Foreign:

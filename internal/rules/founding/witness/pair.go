@@ -30,7 +30,7 @@ func (n *Node) secedes(now Time) bool {
 //
 // The master's voter is first, so that a cut between the two ends no term. The term outlasts that wait.
 func (n *Node) stranded(now Time) bool {
-	if !n.Timed() || !n.Member.Opened || len(n.Member.Config.Voters) > 2 || n.Ailment != "" {
+	if !n.Member.Opened || len(n.Member.Config.Voters) > 2 || n.Ailment != "" {
 		return false
 	}
 	wait := n.secedeAfter()

@@ -53,7 +53,7 @@ func TestPledge(t *testing.T) {
 }
 
 // Goal: a pod with other settings holds a founding up until it has ended, even once it is silent, and the founder then
-// waits for the longest TTL. Such a pod may have a cluster by the DNS of the last release, which no Roster records.
+// waits for the longest TTL. Such a pod may have a cluster that no Roster records.
 func TestSurvey_RemembersOtherSettings(t *testing.T) {
 	ended := heldBy("c")
 	ended.Closed = true
@@ -78,7 +78,7 @@ func TestSurvey_RemembersOtherSettings(t *testing.T) {
 func TestSurvey_NeedsEvidenceWithoutATimeout(t *testing.T) {
 	const now = 10 * timeout
 	untimed := heldBy("bcd")
-	untimed.Timeout = roster.NoTimeout
+	untimed.Timeout = 0
 	n, pods := witnessedCandidate(untimed), []roster.Pod{ownPod, podOf("b"), podOf("c")}
 	silent := []Reply{{Addr: pods[1].Addr, Error: "no answer"}, {Addr: pods[2].Addr, Error: "no answer"}}
 	if r, why := surveyAt(n, now, pods, silent...); why != Refusal(roster.Majority.String()) {
@@ -92,22 +92,20 @@ func TestSurvey_NeedsEvidenceWithoutATimeout(t *testing.T) {
 	}
 }
 
-// Goal: beside a Roster without a timeout, a lone voter gives the second vote to another version only if that is
-// the better one. The loss of either of such a pair would end its cluster.
-func TestPolicy_PairsWithoutATimeout(t *testing.T) {
-	for name, row := range map[string]struct {
-		template         string
-		restarted, pairs bool // the leader has restarted
-	}{
-		"its own version": {ownPod.Template, false, true},
-		"another version": {"v2", false, false},
-		"its own crashes": {"v2", true, true},
-	} {
-		n, _ := witnessedLeader("a", "")
-		other := reportOf("b", roster.NoTimeout)
-		n.restarted, other.Age, other.Pod.Template = row.restarted, 0, row.template
-		if n.Hear(renewedAt, other); n.Policy().Pairs != row.pairs {
-			t.Errorf("%s: both vote: %v", name, !row.pairs)
-		}
+// Goal: a candidate does not join a running cluster whose Roster has no timeout, and says what to do.
+func TestSurvey_ShunsAClusterWithoutATimeout(t *testing.T) {
+	leader, r := leaderInPod()
+	status := leader.Status(5)
+	status.Pod.Instance, r.Timeout = voterIn("b").Instance, 0
+	n := witnessedCandidate(r)
+	reply := n.Replied(5, voterIn("b").Addr, &status)
+	if !status.Leads || reply.Status.Leads || n.View().Term != 0 {
+		t.Fatalf("it follows the view %+v", n.View())
+	}
+	if r, why := surveyAt(n, 10*timeout, []roster.Pod{ownPod, podOf("b")}, reply); r != nil {
+		t.Fatalf("it writes %+v, since %q", r, why)
+	}
+	if _, why := n.State(10 * timeout); !strings.Contains(why, "runs in b, and this release cannot join it; stop all") {
+		t.Errorf("it says %q", why)
 	}
 }

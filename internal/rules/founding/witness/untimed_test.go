@@ -12,8 +12,9 @@ var ownPod = roster.Pod{InstanceID: roster.InstanceID{Name: "a", UID: "1"}, Addr
 
 // inPod returns a candidate that has read a Roster.
 func inPod(r roster.Roster) *Node {
-	n := NewNode(diskless.Settings{}, Settings{Instance: ownPod.InstanceID, TTL: 2, First: true}, 100, 1)
+	n := NewNode(diskless.Settings{}, Settings{Instance: ownPod.InstanceID, TTL: 2, First: true, Timeout: timeout}, 100, 1)
 	n.Placed(ownPod, ownPod.Addr)
+	n.Tested(1)
 	n.Read(1, Reading{Roster: r, Version: "1"})
 	return n
 }
@@ -23,6 +24,7 @@ func leaderInPod() (*Node, roster.Roster) {
 	n := inPod(roster.Roster{})
 	claim, _ := n.Surveyed(2, 5000, []roster.Pod{ownPod}, nil)
 	r := *claim
+	n.Sends(2, false)
 	n.Wrote(3, r)
 	status := raft.Status{Self: r.Epoch, Leader: r.Epoch, Role: raft.Leader, Term: 3, Confirmed: true,
 		Cluster: raft.ClusterID{1}, Config: n.Seat.Config}
@@ -50,15 +52,11 @@ func TestRoster_AbandonedClaim(t *testing.T) {
 	}
 }
 
-// Goal: a pod that Kubernetes no longer has founds nothing, and a restart beside another container makes a
-// founder wait.
+// Goal: after a restart beside another container, which may hold a term, a blank Roster has to be waited out.
 func TestRoster_OwnPod(t *testing.T) {
-	if r, why := inPod(roster.Roster{}).Surveyed(2, 5000, nil, nil); why != podUnlisted {
-		t.Errorf("a deleted pod writes %+v", r)
-	}
 	reborn := ownPod
 	reborn.Reborn = true
-	if r, _ := inPod(roster.Roster{}).Surveyed(2, 5000, []roster.Pod{reborn}, nil); r.Wait != roster.TTLMax {
+	if r, why := inPod(roster.Roster{}).Surveyed(2, 5000, []roster.Pod{reborn}, nil); why != Refusal(roster.Unknown.String()) {
 		t.Errorf("the founder writes %+v", r)
 	}
 }
@@ -108,7 +106,7 @@ func TestRoster_NamesTheCluster(t *testing.T) {
 func TestRoster_RestartWithoutKubernetes(t *testing.T) {
 	pod := roster.Pod{InstanceID: roster.InstanceID{Name: "b", UID: "2"}, Addr: "b:7", Machine: "m", Marked: true}
 	n := inPod(roster.Roster{Epoch: 9, TTL: 2, Voters: []roster.Voter{{ID: 9, Addr: pod.Addr, Instance: pod.InstanceID}}})
-	status := NewNode(diskless.Settings{}, Settings{Instance: pod.InstanceID}, 200, 1).Status(2)
+	status := NewNode(diskless.Settings{}, Settings{Instance: pod.InstanceID, Timeout: timeout}, 200, 1).Status(2)
 	if r, _ := n.Surveyed(2, 5000, []roster.Pod{ownPod, pod}, []Reply{{Addr: pod.Addr, Status: status}}); r == nil {
 		t.Error(n.survey.finding)
 	}

@@ -1,9 +1,6 @@
 package witness
 
-import (
-	"veche/internal/rules/founding/diskless"
-	"veche/internal/rules/founding/roster"
-)
+import "veche/internal/rules/founding/diskless"
 
 // Policy implements diskless.Source.
 func (n *Node) Policy() diskless.Policy {
@@ -31,16 +28,10 @@ func (n *Node) proven(r *diskless.Report) bool {
 }
 
 // pairs reports whether a lone voter takes a second one. Either of two can go on alone.
-// Without a timeout that ends their cluster, so a version that is being deployed must not get that vote at once.
 func (n *Node) pairs() bool {
-	crashes := n.restarted && n.Heard-n.Started < probation
 	for _, r := range n.PeerTable.Reports {
-		switch {
-		case r.Pod == nil, r.DesiredRole != diskless.Stay:
-		case roster.Longest(n.known.Timeout, r.Pod.Timeout) != roster.NoTimeout, n.proven(r):
+		if r.Pod != nil && r.DesiredRole == diskless.Stay {
 			return true
-		case crashes && !r.Pod.Restarted:
-			return true // the leader's own version is the worse one
 		}
 	}
 	return false
@@ -49,9 +40,6 @@ func (n *Node) pairs() bool {
 // onTwoMachines reports whether a leader's candidates span exactly two machines. A majority of three voters would
 // be on one of them, whereas a pair survives the loss of either.
 func (n *Node) onTwoMachines() bool {
-	if !n.renewable() {
-		return false
-	}
 	if !n.PeerTable.Informed {
 		return n.View().Size == 2
 	}
