@@ -130,18 +130,14 @@ func (e *endpoint) hangUpIfReferred(err error) {
 	}
 }
 
-// unmarkedReferral ends the referrals of the release e475cb19, which have no details.
-const unmarkedReferral = "; ask another member"
-
 // isReferral reports whether an error says that the client should go on at another member.
 func isReferral(err error) bool {
-	s := status.Convert(err)
-	for _, detail := range s.Details() {
+	for _, detail := range status.Convert(err).Details() {
 		if info, ok := detail.(*errdetails.ErrorInfo); ok && info.Domain == api.ErrorDomain {
 			return info.Reason == api.Referred
 		}
 	}
-	return s.Code() == codes.Unavailable && strings.HasSuffix(s.Message(), unmarkedReferral)
+	return false
 }
 
 // refuses reports whether an error will come again until an operator acts.

@@ -40,12 +40,10 @@ func withOneEndpoint(ctx context.Context, t *testing.T, addr string, timeout tim
 // Goal: a client behind one address leaves a member that refers it to the others and keeps the connection, at most once
 // a second. Method: the first three connections lead to that member.
 func TestEndpoint_ConnectsAnewIfReferred(t *testing.T) {
-	const ofLastRelease = "veche: this member is stuck: its state machine has made no progress for 3 s; ask another member"
 	reworded := status.Convert(etcdapi.ClientError(&service.AwayError{})).Proto()
 	reworded.Message = "veche: go elsewhere"
 	for refusal, want := range map[error]int32{
 		status.ErrorProto(reworded):                              4,
-		status.Error(codes.Unavailable, ofLastRelease):           4,
 		status.Error(codes.Unavailable, "etcdserver: no leader"): 1,
 	} {
 		testenv.Bubble(t, func(t *testing.T) {
