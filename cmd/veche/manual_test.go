@@ -49,7 +49,7 @@ func TestReference_Commands(t *testing.T) {
 	}{
 		{"Flags for connecting", flagRows(put, "endpoints", "timeout")},
 		{"Flags for finding candidates",
-			flagRows(named("status"), "witness", "witness-name", "peers", "nodes", "port", "cookie", "cookie-file")},
+			flagRows(named("status"), "witness", "peers", "nodes", "port", "cookie", "cookie-file")},
 		{"Flags for credentials", flagRows(put, "tls", "secret-file", "cacert", "cert", "key", "insecure-skip-tls-verify", "user", "password")},
 	}
 	for _, group := range groups {

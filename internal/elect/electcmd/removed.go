@@ -7,16 +7,19 @@ import (
 	"github.com/spf13/pflag"
 
 	"veche/internal/daemon/cli"
+	"veche/internal/daemon/config"
 	"veche/internal/elect/reach"
 )
 
 // declareRemoved declares the flags that were removed, so that checkRemoved can name what replaces them.
-// The packages still pass --ephemeral beside a witness, where it has no effect.
+// The packages of 6506bfc4 pass --ephemeral beside a witness, and its manual has --witness-name beside a store.
+// Neither has an effect there.
 func (e *electCall) declareRemoved(fs *pflag.FlagSet) {
 	fs.BoolVar(&e.ephemeral, "ephemeral", false, "")
 	fs.String("expect", "", "")
 	fs.String("dns-delay", "", "")
-	for _, name := range []string{"ephemeral", "expect", "dns-delay"} {
+	fs.String("witness-name", "", "")
+	for _, name := range []string{"ephemeral", "expect", "dns-delay", "witness-name"} {
 		fs.Lookup(name).Hidden = true
 	}
 }
@@ -28,8 +31,8 @@ func (e *electCall) checkRemoved(fs *pflag.FlagSet) error {
 		return err
 	}
 	if e.ephemeral && witness == "" || fs.Changed("expect") || fs.Changed("dns-delay") {
-		return cli.Usagef("--ephemeral, --expect and --dns-delay were removed. Stop all candidates, and then use a list "+
-			"in --peers with a lasting --data-dir, --store with PostgreSQL, or --witness on Kubernetes. %s", reach.Changelog)
+		return cli.Usagef("--ephemeral, --expect and --dns-delay were removed. Use a list in --peers with a lasting "+
+			"--data-dir, --store with PostgreSQL, or --witness on Kubernetes. %s", config.HowToReplace)
 	}
 	return nil
 }

@@ -18,8 +18,7 @@ import (
 	"veche/internal/rules/founding/diskless"
 )
 
-// These variables stand in for --witness and --witness-name.
-const witnessVariable, witnessNameVariable = reach.WitnessVariable, reach.WitnessNameVariable
+const witnessVariable = reach.WitnessVariable
 
 // witnessInVariable is the value of --witness on the command line of a second process, which all users can read.
 const witnessInVariable = "$" + witnessVariable
@@ -30,7 +29,6 @@ var otherClusterFlags = []string{"peers", "join", "endpoints", "local"}
 // witnessFlags are the flags of veche elect for candidates whose cluster holds a witness.
 type witnessFlags struct {
 	text    string // empty without a witness
-	name    string
 	timeout time.Duration
 	domain  string
 	account string
@@ -40,8 +38,6 @@ func (f *witnessFlags) declare(fs *pflag.FlagSet) {
 	fs.StringVar(&f.text, "witness", "", "kubernetes:LEASE: the candidates are a cluster that holds "+
 		"this Lease object, and may come and go "+
 		"(default: "+witnessVariable+", unless another flag names a cluster)")
-	fs.StringVar(&f.name, "witness-name", "", "with --store: the former witness, whose terms must end first "+
-		"(default: "+witnessNameVariable+", or else the name of the election)")
 	fs.DurationVar(&f.timeout, "witness-timeout", config.DefaultWitnessTimeout, "with --witness: how long a cluster that "+
 		"has fallen silent blocks a new one; terms outlast an outage of the witness that is a quarter shorter")
 	fs.StringVar(&f.domain, "failure-domain", "", "with --witness: the name of this candidate's zone or rack; "+
@@ -79,7 +75,7 @@ func (e *electCall) checkWitness(fs *pflag.FlagSet) error {
 	case text == "" && fs.Changed("witness"):
 		return cli.Usagef("--witness is empty; %s", config.WitnessForms)
 	case fs.Changed("witness-name"):
-		return cli.Usagef("--witness-name needs --store")
+		return cli.Usagef("--witness-name needs --store, and has no effect there, so take it out. %s", config.HowToReplace)
 	case text == "" && fs.Changed("witness-timeout"):
 		return cli.Usagef("--witness-timeout needs --witness")
 	case text == "" && f.domain != "":

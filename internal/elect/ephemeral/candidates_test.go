@@ -173,7 +173,7 @@ func TestCandidates_KeepToTheirToken(t *testing.T) {
 	})
 }
 
-// Goal: a candidate founds no cluster while one of the last release's ephemeral lists serves and asks it.
+// Goal: a candidate founds no cluster while an ephemeral list of e475cb19 serves and asks it.
 // Method: the test sends what a member of such a list does.
 func TestCandidates_WaitOutAnEphemeralList(t *testing.T) {
 	withWitness(t, 0, func(w *workload, _ []*testbed.Member) {

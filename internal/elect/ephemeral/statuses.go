@@ -38,7 +38,7 @@ type request struct {
 
 // scope returns what candidates must have in common. Addresses are reused, so one that was dialed may belong to another application.
 func (n *Node) scope() string {
-	const form = "%v of the namespace %s in --peers and the --cluster-token %q" // the last release compares the text
+	const form = "%v of the namespace %s in --peers and the --cluster-token %q" // 6506bfc4 compares the text
 	return fmt.Sprintf(form, n.cfg.Ephemeral.Witness, n.worker.api.Namespace, n.cfg.ClusterToken)
 }
 
@@ -164,7 +164,7 @@ func (n *Node) serveStatuses(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if !n.accepts(q.Scope) {
-		if c := &q.Status; c.Pod == nil && c.Live { // of the last release, with an ephemeral list or DNS
+		if c := &q.Status; c.Pod == nil && c.Live { // of e475cb19, with an ephemeral list or DNS
 			n.noteForeigner(c.Name, c.Addr, true)
 		}
 		http.Error(w, n.scope(), http.StatusConflict)

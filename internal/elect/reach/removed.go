@@ -8,19 +8,16 @@ import (
 	"veche/internal/elect/postgres"
 )
 
-// Changelog ends each message about a setting that was removed.
-const Changelog = "CHANGELOG.md has the steps"
-
 // CheckPeers refuses the values of --peers that were removed, and names what replaces them.
 func CheckPeers(text string) error {
 	switch {
 	case strings.Contains(text, "="): // a list, whose first name may be dns
 	case config.IsLease(text):
 		return cli.Usagef("--peers kubernetes:LEASE:PORT was removed. Use --witness kubernetes:LEASE, "+
-			"and let the pods' Role create the Lease object. %s", Changelog)
+			"and let the pods' Role create the Lease object. %s", config.HowToReplace)
 	case strings.HasPrefix(strings.ToLower(strings.TrimSpace(text)), "dns:"):
-		return cli.Usagef("--peers dns:NAME:PORT was removed. Stop all candidates, and then use --store with "+
-			"PostgreSQL, --witness on Kubernetes, or a list of fixed addresses in --peers. %s", Changelog)
+		return cli.Usagef("--peers dns:NAME:PORT was removed. Use --store with PostgreSQL, --witness on "+
+			"Kubernetes, or a list of fixed addresses in --peers. %s", config.HowToReplace)
 	}
 	return nil
 }
@@ -29,8 +26,7 @@ func CheckPeers(text string) error {
 func CheckWitness(source, text string) error {
 	if postgres.IsURL(text) {
 		return cli.Usagef("%s names PostgreSQL, which can no longer be the witness. Give the same URL to --store or "+
-			"VECHE_STORE, and keep the candidates' --witness-name. In a package, replace the setting witness by store, "+
-			"and keep witness_name. %s", source, Changelog)
+			"VECHE_STORE, or to the setting store of a package. %s", source, config.HowToReplace)
 	}
 	return nil
 }

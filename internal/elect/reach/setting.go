@@ -20,8 +20,8 @@ import (
 	"veche/internal/sys/secure"
 )
 
-// These variables stand in for --witness and --witness-name.
-const WitnessVariable, WitnessNameVariable = "VECHE_WITNESS", "VECHE_WITNESS_NAME"
+// WitnessVariable stands in for --witness.
+const WitnessVariable = "VECHE_WITNESS"
 
 // clusterFlags each name a cluster.
 var clusterFlags = []string{"witness", "peers", "nodes", "endpoints"}

@@ -18,7 +18,7 @@
 // # Reasons
 //
 // Each member derives the history from the log, and the leader writes it to ordinary keys later
-// (internal/rules/termhistory). A new command would end the way back to the last release. Stewards that wrote it
+// (internal/rules/termhistory). A new command would end the way back to earlier releases. Stewards that wrote it
 // themselves would need a further request and further rights, and a full store could then refuse a release. The cost
 // is that clients can see those keys.
 //
