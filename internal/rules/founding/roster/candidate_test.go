@@ -20,13 +20,13 @@ const (
 )
 
 // unseat ends a candidate's member, and gives it a new id.
-func (e *timedExplorer) unseat(p int) {
+func (e *explorer) unseat(p int) {
 	at := &e.pods[p]
 	at.id, at.seat, at.fence, at.claims, at.change = at.id+1, 0, 0, false, change{}
 }
 
 // read reads the Roster, and returns it.
-func (e *timedExplorer) read(p int) *Roster {
+func (e *explorer) read(p int) *Roster {
 	at, r, answered := &e.pods[p], &e.texts[e.stored], present
 	if e.mistake == watchesFromSending {
 		answered -= fastTick
@@ -41,7 +41,7 @@ func (e *timedExplorer) read(p int) *Roster {
 }
 
 // know takes a Roster that was read or written, and the seat that it gives or takes.
-func (e *timedExplorer) know(p int, t text) {
+func (e *explorer) know(p int, t text) {
 	at, r := &e.pods[p], &e.texts[t]
 	replaced := !r.Blank() && r.Epoch != e.texts[at.known].Epoch
 	switch {
@@ -66,7 +66,7 @@ func (e *timedExplorer) know(p int, t text) {
 }
 
 // begin makes a candidate the only member of a new cluster.
-func (e *timedExplorer) begin(p int, c leadership) {
+func (e *explorer) begin(p int, c leadership) {
 	at := &e.pods[p]
 	c.members[p], c.now[p] = at.id, at.id
 	at.seat, at.fence, at.claims = c.epoch, 0, false
@@ -75,7 +75,7 @@ func (e *timedExplorer) begin(p int, c leadership) {
 }
 
 // leadAlone lets the winner of a secession go on with its log. It gives the term of the old cluster a whole TTL.
-func (e *timedExplorer) leadAlone(p int) {
+func (e *explorer) leadAlone(p int) {
 	old := e.leadershipOf(p)
 	others := func(q int) bool { return q != p }
 	e.must(!isMajority(old.now, others) && !isMajority(old.next, others), entryLost)
@@ -93,7 +93,7 @@ type view struct {
 }
 
 // claim reads the Roster and pledges the candidate. It reports whether that then sends the Roster of a new cluster.
-func (e *timedExplorer) claim(p int, v view) bool {
+func (e *explorer) claim(p int, v view) bool {
 	at, r := &e.pods[p], e.read(p)
 	e.unseat(p)
 	known := &e.texts[at.known]
@@ -130,7 +130,7 @@ func (e *timedExplorer) claim(p int, v view) bool {
 }
 
 // date returns the date of a founding. Clocks run backwards unless the Roster may be erased.
-func (e *timedExplorer) date() int64 {
+func (e *explorer) date() int64 {
 	if e.days++; e.events.resets == 0 {
 		return day - int64(e.days)
 	}
@@ -138,7 +138,7 @@ func (e *timedExplorer) date() int64 {
 }
 
 // secede reads the Roster, and reports whether the candidate then asks the witness to stand in for its partner.
-func (e *timedExplorer) secede(p int) bool {
+func (e *explorer) secede(p int) bool {
 	at, r := &e.pods[p], e.read(p)
 	if at.seat == 0 || !r.Pairs(raft.NodeID(at.id)) {
 		return false
@@ -153,7 +153,7 @@ func (e *timedExplorer) secede(p int) bool {
 }
 
 // confirm reads the Roster, and returns the candidate's cluster if a majority then confirms it as the leader.
-func (e *timedExplorer) confirm(p int) *leadership {
+func (e *explorer) confirm(p int) *leadership {
 	e.read(p)
 	at, c := &e.pods[p], e.leadershipOf(p)
 	if c == nil || c.now[p] != at.id && c.next[p] != at.id || !e.acts(p, c) || !e.lives(c) {
@@ -171,7 +171,7 @@ func (e *timedExplorer) confirm(p int) *leadership {
 }
 
 // entry returns what a leader has to record for a change. The other members may all be silent.
-func (e *timedExplorer) entry(p int, c *leadership, next change, silent bool) Cluster {
+func (e *explorer) entry(p int, c *leadership, next change, silent bool) Cluster {
 	timeout := e.timeout(p)
 	for q := range c.members {
 		switch {
@@ -193,7 +193,7 @@ func (e *timedExplorer) entry(p int, c *leadership, next change, silent bool) Cl
 }
 
 // record reports whether a leader that was just confirmed sends a Roster.
-func (e *timedExplorer) record(p int, c *leadership, next change, silent bool) (ok bool) {
+func (e *explorer) record(p int, c *leadership, next change, silent bool) (ok bool) {
 	at, r := &e.pods[p], &e.texts[e.stored]
 	known := &e.texts[at.known]
 	var written Roster
@@ -213,7 +213,7 @@ func (e *timedExplorer) record(p int, c *leadership, next change, silent bool) (
 }
 
 // propose begins a change of the voters, or changes the learners.
-func (e *timedExplorer) propose(c *leadership, next change) {
+func (e *explorer) propose(c *leadership, next change) {
 	if c.next = next.voters; next.members == (trio{}) {
 		return
 	}
@@ -229,13 +229,13 @@ func (e *timedExplorer) propose(c *leadership, next change) {
 }
 
 // apply lets the witness apply a candidate's write.
-func (e *timedExplorer) apply(p int) {
+func (e *explorer) apply(p int) {
 	e.pods[p].sent = present
 	e.store(e.pods[p].text)
 }
 
 // hear tells a candidate that its write has succeeded.
-func (e *timedExplorer) hear(p int) {
+func (e *explorer) hear(p int) {
 	at := &e.pods[p]
 	q := at.request
 	e.note("an answer comes after the cover has ended", q.sent == longAgo)
@@ -253,7 +253,7 @@ func (e *timedExplorer) hear(p int) {
 }
 
 // giveUp ends a candidate's wait for its write.
-func (e *timedExplorer) giveUp(p int) {
+func (e *explorer) giveUp(p int) {
 	at := &e.pods[p]
 	if at.sent == 0 && at.text != 0 {
 		at.late = at.text
@@ -262,7 +262,7 @@ func (e *timedExplorer) giveUp(p int) {
 }
 
 // inherit passes the cover of one candidate to another, by an answer that was held for some ticks.
-func (e *timedExplorer) inherit(p, from int, ticks uint8) bool {
+func (e *explorer) inherit(p, from int, ticks uint8) bool {
 	at, other := &e.pods[p], &e.pods[from]
 	if other.cover.Renewed == 0 || e.texts[at.known].Epoch != e.texts[other.known].Epoch {
 		return false
@@ -275,7 +275,7 @@ func (e *timedExplorer) inherit(p, from int, ticks uint8) bool {
 }
 
 // close stops a last voter, and reports whether it sends a closed Roster. idle says that it has ended all terms.
-func (e *timedExplorer) close(p int, idle bool) bool {
+func (e *explorer) close(p int, idle bool) bool {
 	at, c := &e.pods[p], e.leadershipOf(p)
 	known := &e.texts[at.known]
 	if c == nil || len(known.Voters) != 1 || len(known.Next) != 0 || id(known.Voters[0].ID) != at.id {

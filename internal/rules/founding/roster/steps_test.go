@@ -19,8 +19,8 @@ func spend(left *uint8) bool {
 }
 
 // steps visits each world that can follow one.
-func (e *timedExplorer) steps(from *timedWorld, visit func(step, *timedWorld)) {
-	e.timedWorld, e.from, e.visit = *from, from, visit
+func (e *explorer) steps(from *world, visit func(step, *world)) {
+	e.world, e.from, e.visit = *from, from, visit
 	e.tick()
 	e.took(0, "time passes")
 	if e.stored != 0 && spend(&e.left.resets) {
@@ -46,35 +46,35 @@ func (e *timedExplorer) steps(from *timedWorld, visit func(step, *timedWorld)) {
 }
 
 // took visits the world as a step has left it, and takes the step back.
-func (e *timedExplorer) took(p int, what string) {
+func (e *explorer) took(p int, what string) {
 	e.settle()
 	if e.forget(); e.broken != "" {
-		e.timedWorld = timedWorld{days: 255} // a state that is new, so that the search looks at it
+		e.world = world{days: 255} // a state that is new, so that the search looks at it
 	}
-	if e.timedWorld != *e.from {
-		e.visit(step{what, p}, &e.timedWorld)
+	if e.world != *e.from {
+		e.visit(step{what, p}, &e.world)
 	}
 	e.undo()
 }
 
-func (e *timedExplorer) undo() { e.timedWorld = *e.from }
+func (e *explorer) undo() { e.world = *e.from }
 
 // sends visits the worlds in which a write is answered at once, or is delayed. It takes the step back in any case.
-func (e *timedExplorer) sends(p int, what string, does bool) {
+func (e *explorer) sends(p int, what string, does bool) {
 	if !does {
 		e.undo()
 		return
 	}
-	if sent := e.timedWorld; spend(&e.left.delays) {
+	if sent := e.world; spend(&e.left.delays) {
 		e.took(p, what+" slowly")
-		e.timedWorld = sent
+		e.world = sent
 	}
 	e.apply(p)
 	e.hear(p)
 	e.took(p, what)
 }
 
-func (e *timedExplorer) podSteps(p int) {
+func (e *explorer) podSteps(p int) {
 	at := &e.pods[p]
 	if at.phase == unborn {
 		e.start(p, firstID(p))
@@ -99,7 +99,7 @@ func (e *timedExplorer) podSteps(p int) {
 	}
 }
 
-func (e *timedExplorer) requestSteps(p int) {
+func (e *explorer) requestSteps(p int) {
 	if e.pods[p].sent == 0 {
 		e.apply(p)
 		e.took(p, "its write is applied")
@@ -111,7 +111,7 @@ func (e *timedExplorer) requestSteps(p int) {
 	e.took(p, "gives up its write")
 }
 
-func (e *timedExplorer) readerSteps(p int) {
+func (e *explorer) readerSteps(p int) {
 	at := &e.pods[p]
 	e.read(p)
 	e.took(p, "reads")
@@ -133,7 +133,7 @@ func (e *timedExplorer) readerSteps(p int) {
 }
 
 // founderSteps tries each set of answers, with a list of the pods and without.
-func (e *timedExplorer) founderSteps(p int) {
+func (e *explorer) founderSteps(p int) {
 	var sent text
 	for k := range uint8(2 << len(e.seats)) {
 		v := view{answers: k >> 1, listed: k&1 == 0}
@@ -149,7 +149,7 @@ func (e *timedExplorer) founderSteps(p int) {
 	}
 }
 
-func (e *timedExplorer) memberSteps(p int) {
+func (e *explorer) memberSteps(p int) {
 	at := &e.pods[p]
 	for q := range len(e.seats) {
 		if q == p || !e.pods[q].runs() {
@@ -182,7 +182,7 @@ func (e *timedExplorer) memberSteps(p int) {
 	}
 }
 
-func (e *timedExplorer) leaderSteps(p int) {
+func (e *explorer) leaderSteps(p int) {
 	write := func(what string, next change, silent bool) {
 		c := e.confirm(p)
 		e.sends(p, what, c != nil && e.record(p, c, next, silent))
@@ -212,7 +212,7 @@ func (e *timedExplorer) leaderSteps(p int) {
 }
 
 // changeOf returns the change that gives a pod a seat or a vote, or takes its vote. It returns "" if there is none.
-func (e *timedExplorer) changeOf(c *leadership, q int) (what string, next change) {
+func (e *explorer) changeOf(c *leadership, q int) (what string, next change) {
 	switch at := &e.pods[q]; {
 	case c.members[q] == 0 && at.runs() && at.seat == 0 && id(e.texts[at.known].Epoch) == c.epoch:
 		next.members = c.members
@@ -239,7 +239,7 @@ type outlook struct {
 }
 
 // recovers reports whether a candidate gets a master in time, if the others fall silent and it reaches the witness.
-func (e *timedExplorer) recovers(p int) bool {
+func (e *explorer) recovers(p int) bool {
 	at, r, known := &e.pods[p], &e.texts[e.stored], &e.texts[e.pods[p].known]
 	if r.Blank() && !known.Blank() {
 		r = known
@@ -254,8 +254,8 @@ func (e *timedExplorer) recovers(p int) bool {
 	if e.hopeful[key] {
 		return true
 	}
-	before := e.timedWorld
-	defer func() { e.timedWorld, e.alone = before, -1 }()
+	before := e.world
+	defer func() { e.world, e.alone = before, -1 }()
 	e.alone = p
 	e.giveUp(p)
 	for range max(r.Timeout, e.timeout(p))/fastTick + 2 { // the last two end a Wait, and show the master
@@ -270,10 +270,10 @@ func (e *timedExplorer) recovers(p int) bool {
 }
 
 // turn lets a candidate that is alone do the first thing that it can.
-func (e *timedExplorer) turn(p int) {
+func (e *explorer) turn(p int) {
 	if c := e.confirm(p); c == nil || !e.record(p, c, change{}, true) {
-		if before := e.timedWorld; !e.secede(p) && !e.claim(p, view{}) {
-			e.timedWorld = before // it has pledged itself in vain
+		if before := e.world; !e.secede(p) && !e.claim(p, view{}) {
+			e.world = before // it has pledged itself in vain
 			return
 		}
 	}

@@ -23,10 +23,10 @@ const (
 	shortTimeout, longTimeout        = 2 * fastTick, 3 * fastTick
 	present, longAgo          Millis = 100_000, 1
 
-	timedPods, timedClusters = 3, 5
-	thisVersion, oldVersion  = "this", "old"
-	shortTTL                 = 1
-	day                      = 100 * revisionMargin // lies between the dates of two foundings
+	podsMax, clustersMax    = 3, 5
+	thisVersion, oldVersion = "this", "old"
+	shortTTL                = 1
+	day                     = 100 * revisionMargin // lies between the dates of two foundings
 )
 
 // An id has the number of its pod in the upper half.
@@ -35,7 +35,7 @@ type id uint8
 func firstID(pod int) id { return id(pod<<4 + 1) }
 
 func (i id) voter() Voter {
-	addr := [timedPods]string{"a:1", "b:1", "c:1"}[i>>4]
+	addr := [podsMax]string{"a:1", "b:1", "c:1"}[i>>4]
 	return Voter{ID: raft.NodeID(i), Addr: addr, Instance: InstanceID{addr[:1], addr[:1]}}
 }
 
@@ -55,7 +55,7 @@ const (
 var unwatched = Watch{version: oldVersion, since: longAgo}
 
 // A trio has at most one id of each pod.
-type trio [timedPods]id
+type trio [podsMax]id
 
 func (s trio) voters() (all []Voter) {
 	for _, i := range s {
@@ -110,27 +110,27 @@ type exchange struct {
 	asks, answers id
 }
 
-type timedWorld struct {
-	pods           [timedPods]process
-	leaderships    [timedClusters]leadership
+type world struct {
+	pods           [podsMax]process
+	leaderships    [clustersMax]leadership
 	token          int32
 	held           exchange
 	stored, latest text
-	left           timedBudget
+	left           budget
 	begun, days    uint8
 }
 
-// A timedBudget says how often each event may still happen. Ticks, reads and prompt renewals are free.
-type timedBudget struct {
+// A budget says how often each event may still happen. Ticks, reads and prompt renewals are free.
+type budget struct {
 	claims, secessions, changes, closes uint8
 	delays, holds, failures             uint8 // of writes, of the answers of members, and of reads
 	restarts, ends, forces, resets      uint8
 }
 
-// A timedExplorer changes its world by one step at a time.
-type timedExplorer struct {
-	timedWorld
-	timedScope
+// A explorer changes its world by one step at a time.
+type explorer struct {
+	world
+	scope
 	texts   []Roster
 	indexes map[string]text
 	broken  string
@@ -138,23 +138,23 @@ type timedExplorer struct {
 	alone   int // the only pod that acts once the faults have stopped, or -1
 	hopeful map[outlook]bool
 	pooled  Survey // lends its memory to the next one
-	from    *timedWorld
-	visit   func(step, *timedWorld)
+	from    *world
+	visit   func(step, *world)
 }
 
-func (e *timedExplorer) note(situation string, occurs bool) {
+func (e *explorer) note(situation string, occurs bool) {
 	if occurs && e.alone < 0 {
 		e.saw[situation] = true
 	}
 }
 
-func (e *timedExplorer) must(holds bool, otherwise string) {
+func (e *explorer) must(holds bool, otherwise string) {
 	if !holds && e.broken == "" {
 		e.broken = otherwise
 	}
 }
 
-func (e *timedExplorer) text(r Roster) text {
+func (e *explorer) text(r Roster) text {
 	r.Serial = 0
 	key := make([]byte, 0, 64)
 	for _, n := range [...]int64{
@@ -179,19 +179,19 @@ func (e *timedExplorer) text(r Roster) text {
 	return t
 }
 
-func (e *timedExplorer) timeout(p int) Millis {
+func (e *explorer) timeout(p int) Millis {
 	if e.timeouts[p] == 'l' {
 		return longTimeout
 	}
 	return shortTimeout
 }
 
-func (e *timedExplorer) covered(p int) bool {
+func (e *explorer) covered(p int) bool {
 	return e.pods[p].old || present < e.pods[p].cover.Until(e.timeout(p))
 }
 
 // leadershipOf returns the cluster in which a candidate has a member, or nil.
-func (w *timedWorld) leadershipOf(p int) *leadership {
+func (w *world) leadershipOf(p int) *leadership {
 	for k := range w.begun {
 		if c := &w.leaderships[k]; c.epoch == w.pods[p].seat {
 			return c
@@ -201,7 +201,7 @@ func (w *timedWorld) leadershipOf(p int) *leadership {
 }
 
 // acts reports whether a pod has a member of a cluster that gets messages.
-func (e *timedExplorer) acts(p int, c *leadership) bool {
+func (e *explorer) acts(p int, c *leadership) bool {
 	at := &e.pods[p]
 	return at.seat == c.epoch && (at.fence == 0 || e.mistake == skipsFence) && (e.alone < 0 || e.alone == p)
 }
@@ -219,16 +219,16 @@ func isMajority(voters trio, counts func(p int) bool) bool {
 	return lead > 0
 }
 
-func (e *timedExplorer) majority(c *leadership, voters trio) bool {
+func (e *explorer) majority(c *leadership, voters trio) bool {
 	return isMajority(voters, func(p int) bool { return e.pods[p].id == voters[p] && e.acts(p, c) })
 }
 
-func (e *timedExplorer) lives(c *leadership) bool {
+func (e *explorer) lives(c *leadership) bool {
 	return e.majority(c, c.now) || e.majority(c, c.next)
 }
 
 // holds reports whether a member of a cluster may serve, now or once its Wait has passed.
-func (e *timedExplorer) holds(c *leadership) bool {
+func (e *explorer) holds(c *leadership) bool {
 	for p := range e.pods {
 		if e.acts(p, c) && e.covered(p) {
 			return e.lives(c)
@@ -238,7 +238,7 @@ func (e *timedExplorer) holds(c *leadership) bool {
 }
 
 // settle lets each cluster commit and renew a term if it can, and checks the promises of the rule.
-func (e *timedExplorer) settle() {
+func (e *explorer) settle() {
 	holders, masters := 0, 0
 	for k := range e.begun {
 		c := &e.leaderships[k]
@@ -259,13 +259,13 @@ func (e *timedExplorer) settle() {
 }
 
 // founds reports whether a pod may still claim.
-func (e *timedExplorer) founds(p int) bool {
+func (e *explorer) founds(p int) bool {
 	return e.left.claims > 0 && (!e.foreigners || e.seats[p] == 'c' || e.seats[p] == 'n')
 }
 
 // forget drops what can no longer matter, so that more worlds are equal.
-func (e *timedExplorer) forget() {
-	var seated [timedClusters]bool
+func (e *explorer) forget() {
+	var seated [clustersMax]bool
 	for p := range len(e.seats) {
 		at := &e.pods[p]
 		if !e.founds(p) && at.fence == 0 {
@@ -289,7 +289,7 @@ func (e *timedExplorer) forget() {
 }
 
 // tick lets time pass.
-func (e *timedExplorer) tick() {
+func (e *explorer) tick() {
 	longest := max(e.timeout(0), e.timeout(1), e.timeout(2))
 	age := func(sent Millis) Millis {
 		if (Cover{sent - slowTick}).Until(longest) > present {
@@ -318,7 +318,7 @@ func (e *timedExplorer) tick() {
 }
 
 // store makes a new version. Each write that rests on an earlier one would be refused, and so ends here.
-func (e *timedExplorer) store(t text) {
+func (e *explorer) store(t text) {
 	if r, last := &e.texts[t], &e.texts[e.latest]; t != 0 {
 		e.must(r.Epoch == last.Epoch || !r.Before(last) || e.stored == 0, "a new Roster seems restored")
 		e.must(r.Epoch == last.Epoch || last.Before(r) || e.stored == 0, "a restored Roster would seem new")
@@ -334,12 +334,12 @@ func (e *timedExplorer) store(t text) {
 	}
 }
 
-func (e *timedExplorer) start(p int, as id) {
+func (e *explorer) start(p int, as id) {
 	e.pods[p] = process{phase: running, id: as, watch: unwatched}
 }
 
 // restart ends the process of a pod. Its write may still be applied, and its application may still hold a term.
-func (e *timedExplorer) restart(p int) {
+func (e *explorer) restart(p int) {
 	e.giveUp(p)
 	old := e.pods[p]
 	e.start(p, old.id+1)
@@ -347,7 +347,7 @@ func (e *timedExplorer) restart(p int) {
 }
 
 // end stops all that runs in a pod. Terms are held outside of pods only if the Roster is never erased.
-func (e *timedExplorer) end(p int) {
+func (e *explorer) end(p int) {
 	e.giveUp(p)
 	e.pods[p] = process{phase: deleted, late: e.pods[p].late}
 	if e.events.resets != 0 && !slices.ContainsFunc(e.pods[:], func(p process) bool { return p.used }) {
