@@ -84,7 +84,7 @@ func TestWitness_ReachesTheSteward(t *testing.T) {
 			}
 			call, err := os.ReadFile(record)
 			must(t, err)
-			if want := "nonsense:app elect --stdio\n"; strings.Replace(string(call), " --ephemeral", "", 1) != want {
+			if want := "nonsense:app elect --stdio\n"; string(call) != want {
 				t.Errorf("the variable and the arguments are %q, want %q", call, want)
 			}
 		})

@@ -142,7 +142,7 @@ func (p *player) step(line string) {
 			p.t.Fatalf("the steward was started with VECHE_DEPLOY=%s, want %s", p.steward.deploy, rest)
 		}
 	case "begin":
-		p.steps("spawn", "send hello 1 "+rest, "send reasons", "event ready", "sync")
+		p.steps("spawn", "send hello 1 "+rest, "event ready", "sync")
 	case "released":
 		p.released(p.decode(rest))
 	case "invalid":

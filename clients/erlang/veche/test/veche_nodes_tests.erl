@@ -269,7 +269,7 @@ node_that_leaves_keeps_its_voter_test() ->
 %% Goal: only its owner runs the voter of a data_dir. Method: several nodes of one machine have the same settings.
 shared_directory_has_one_voter_test() ->
     at_home(fun(Home) ->
-        Mode = fun(Env, Node) -> veche_config:mode(map_get(command, setup_here([{secret, "s"} | Env], Node))) end,
+        Mode = fun(Env, Node) -> map_get(mode, setup_here([{secret, "s"} | Env], Node)) end,
         voted(Home, <<"web.h">>),
         Env = [{nodes, [a@h]}, {data_dir, Home}],
         ?assertEqual([peers, endpoints, endpoints], [Mode(Env, Node) || Node <- [web@h, b@h, console@h]]),

@@ -13,8 +13,8 @@ origin(none) ->
 callers_reach_their_own_application_test() ->
     [One, Two] = [#{cluster => Id} || Id <- [<<"1">>, <<"2">>]],
     [Here, There, Local] = [[{endpoints, "h:1"}], [{endpoints, "h:2"}], [{local, true}]],
-    Row = fun(Name) -> [{witness, "postgres://db"}, {witness_name, Name}] end,
-    Store = fun(Host) -> [{store, "postgres://" ++ Host}, {witness_name, "shop"}] end,
+    Lease = fun(Name) -> [{witness, "kubernetes:" ++ Name}] end,
+    Store = fun(Host) -> [{store, "postgres://" ++ Host}] end,
     [Shop, Mail] = [One#{release => ["shop"]}, Two#{release => ["mail"]}],
     [
         ?assertEqual(Reaches, veche_origin:reaches(origin(Caller), origin(Master)), {Caller, Master})
@@ -23,15 +23,12 @@ callers_reach_their_own_application_test() ->
             {{Here, Two#{release => ["shop"]}}, {Here, Shop}, false},
             {{Here, #{}}, {[{peers, "a=h:3,b=h:1"}], One}, true},
             {{Here, #{}}, {There, One}, false},
-            {{Row("shop"), #{}}, {Row("shop"), One}, true},
+            {{Lease("shop"), #{}}, {Lease("shop"), One}, true},
             {{Store("db"), #{}}, {Store("db"), One}, true},
             {{Store("other"), #{}}, {Store("db"), One}, false},
             {{Store("other"), Two}, {Store("db"), One}, false},
             {{Store("pooler"), One}, {Store("db"), One}, true},
-            {{Store("db"), Two}, {Row("shop"), One}, true},
-            {{Row("shop"), One}, {Store("db"), Two}, true},
-            {{Store("db"), Two}, {Row("mail"), One}, false},
-            {{Row("mail"), #{}}, {Row("shop"), One}, false},
+            {{Lease("mail"), #{}}, {Lease("shop"), One}, false},
             {{[{nodes, [b@h]}], One}, {[{nodes, [a@h, b@h]}], Two}, true},
             {{[{nodes, [b@h]}], One}, {[{nodes, [a@h]}], Two}, false},
             {{[{nodes, [b@h]}], Shop}, {[{nodes, [a@h]}], Mail}, false},
@@ -41,5 +38,15 @@ callers_reach_their_own_application_test() ->
             {{[], #{}}, {Here, One}, true},
             {none, {Here, One}, true},
             {{Here, One}, none, true}
+        ]
+    ].
+
+%% Goal: a node that has not heard from its cluster yet reaches one of 6506bfc4 with the same setting.
+checksums_stay_test() ->
+    [
+        ?assertMatch(#{places := [Place]}, origin({[Setting], #{}}))
+     || {Setting, Place} <- [
+            {{store, "postgres://db"}, {store, 118038000}},
+            {{witness, "kubernetes:shop"}, {ephemeral, 34293484}}
         ]
     ].
