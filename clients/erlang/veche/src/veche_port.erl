@@ -9,15 +9,14 @@
 -spec open(veche_config:command(), Known :: binary()) -> {ok, port()} | {error, term()}.
 open({Program, Args, Variables} = Command, Known) ->
     EndsItself = {"VECHE_ENDS_ITSELF", veche_overdue:wanted(Command) andalso "1"},
-    Abilities = [{"VECHE_HOLD", "1"}, {"VECHE_YIELD", "own"}, {"VECHE_LOG", "lines"}, {"VECHE_CLOSE", "1"}],
-    Lasting = {"VECHE_LASTING", "1"},
+    Abilities = [{"VECHE_HOLD", "1"}, {"VECHE_YIELD", "own"}, {"VECHE_LOG", "lines"}],
+    Alerts = [{"VECHE_LASTING", "1"}, {"VECHE_LOCKS", "1"}],
     Deploy = {"VECHE_DEPLOY", veche_deploy:word()},
     Loss = {"VECHE_LOSS", "1"},
-    Reasons = {"VECHE_REASONS", "1"},
-    Others = Abilities ++ Variables(),
+    Others = Abilities ++ Alerts ++ Variables(),
     Options = [
         {args, Args},
-        {env, [{"VECHE_KNOWN", binary_to_list(Known)}, Deploy, Loss, Reasons, Lasting, EndsItself] ++ Others},
+        {env, [{"VECHE_KNOWN", binary_to_list(Known)}, Deploy, Loss, EndsItself] ++ Others},
         {line, 65536},
         {busy_limits_port, disabled},
         {busy_limits_msgq, disabled},

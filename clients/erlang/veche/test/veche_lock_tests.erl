@@ -18,8 +18,24 @@ all_test_() ->
         fun caller_that_has_left_is_spared/0,
         fun attempt_takes_only_a_free_lock/0,
         fun nested_call_fails_at_once/0,
-        fun lock_does_not_give_way/0
+        fun lock_does_not_give_way/0,
+        fun locks_say_so/0
     ]).
+
+%% Goal: a lock and work that runs once get no alerts, and a singleton keeps its own. Method: a steward that offers the
+%% line lock. That of the other tests does not.
+locks_say_so() ->
+    ok = application:stop(veche),
+    Starter = spawn(application, start, [veche]),
+    veche_fake:accept([[locks]]),
+    veche_sweep:await([Starter]),
+    Child = veche_trees:child(a, fun veche_trees:obey/0),
+    Once = veche:child_spec(#{name => work, child => Child, once => true}),
+    veche_trees:tree(0, [veche:child_spec(job, Child), Once]),
+    lists:foreach(fun veche_fake:expect/1, [[campaign, job], [campaign, work], [lock, work]]),
+    spawn(fun() -> veche:with_lock(row, fun(_) -> ok end, infinity) end),
+    lists:foreach(fun veche_fake:expect/1, [[campaign, row], [lock, row]]),
+    quiet().
 
 %% Goal: the function has the caller's dictionary, no message is left, and the node is not searched.
 %% Method: return and throw, while a pass over the processes would hang.
