@@ -72,15 +72,16 @@ func has(t *testing.T, output string, texts ...string) {
 
 // Goal: the gate runs each of its stages once, also after a failure or an earlier pass, and needs only its own tools.
 func TestCI_GateIsFixed(t *testing.T) {
-	const want = "-k lint types test-api; compile; gate_tools; race; test ARGS=-count=1; test-servers; test-smoke"
+	const want = "-k lint types test-api; compile; gate_tools; race; test ARGS=-count=1; test-clusters; test-servers; " +
+		"test-smoke"
 	c := newCICheckout(t)
 	for _, failing := range []string{"nothing", "race"} {
 		calls, output := c.ci(failing, "")
 		equal(t, "the calls", strings.Join(calls, "; "), want)
 		if failing == "race" {
-			has(t, output, "replay with .ci/run race", "6 passed, 1 failed\nexit 1")
+			has(t, output, "replay with .ci/run race", "7 passed, 1 failed\nexit 1")
 		} else {
-			has(t, output, "budget", " 2000 ", "7 passed, 0 failed\nexit 0")
+			has(t, output, "budget", " 2000 ", "8 passed, 0 failed\nexit 0")
 		}
 	}
 	for _, args := range []string{"all test", "lint+tools", "+", "lint+"} {
