@@ -39,6 +39,9 @@ func TestErlang_ScriptedSteward(t *testing.T) {
 	t.Run("transcripts", func(t *testing.T) {
 		playTranscripts(t, env, append(erl, "-s", "veche_puppet", "main")...)
 	})
+	t.Run("alerts", func(t *testing.T) {
+		playFiles(t, []string{"testdata/lasting.txt"}, env, append(erl, "-s", "veche_puppet", "main")...)
+	})
 	t.Run("clock that can stand still", func(t *testing.T) {
 		runIn(t, ebin, append(os.Environ(), env...), append(erl, "+c", "false", "-eval",
 			"{error, {time_correction_is_off, _}} = application:start(veche), halt()")...)

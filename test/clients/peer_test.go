@@ -100,7 +100,7 @@ func subject(line []string) string {
 	switch {
 	case len(line) == 1 || slices.Contains([]string{"hello", "ask", "put", "ready", "history"}, line[0]):
 		return line[0]
-	case line[0] == "valid":
+	case line[0] == "valid", line[0] == "lasting":
 		return strings.Join(line[:2], " ")
 	}
 	return " " + line[1]

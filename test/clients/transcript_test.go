@@ -256,6 +256,7 @@ func (p *player) drop(verbs ...string) {
 }
 
 func (p *player) nothingPending() {
+	p.drop("lasting") // a package need not declare its elections
 	if len(p.steward.pending)+len(p.puppet.pending) > 0 {
 		p.t.Fatalf("unexpected lines %.100q and events %.100q", p.steward.pending, p.puppet.pending)
 	}

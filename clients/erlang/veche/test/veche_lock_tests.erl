@@ -33,9 +33,11 @@ locks_say_so() ->
     Once = veche:child_spec(#{name => work, child => Child, once => true}),
     veche_trees:tree(0, [veche:child_spec(job, Child), Once]),
     lists:foreach(fun veche_fake:expect/1, [[campaign, job], [campaign, work], [lock, work]]),
-    spawn(fun() -> veche:with_lock(row, fun(_) -> ok end, infinity) end),
+    Caller = spawn(fun() -> veche:with_lock(row, fun(_) -> ok end, infinity) end),
     lists:foreach(fun veche_fake:expect/1, [[campaign, row], [lock, row]]),
-    quiet().
+    quiet(),
+    exit(Caller, kill),
+    expect([withdraw, row]).
 
 %% Goal: the function has the caller's dictionary, no message is left, and the node is not searched.
 %% Method: return and throw, while a pass over the processes would hang.
