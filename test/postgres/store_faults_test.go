@@ -111,7 +111,7 @@ func (s *storm) freezeHints() {
 	defer func() { testenv.Check(s, thaw()) }()
 	s.Until("a hint is refused", func() bool {
 		s.work(stormTTL / 4)
-		return strings.Contains(s.db.Log(), "; notify veche_")
+		return strings.Contains(s.db.Log(), "pg_notify('veche_")
 	})
 	s.occurred["refused hints"]++
 }
