@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
+
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 )
@@ -68,5 +70,23 @@ func TestPuts_ComeInThousands(t *testing.T) {
 		if took := time.Since(began); took > puts*roundTrip/10 {
 			bed.Errorf("the puts have taken %v", took)
 		}
+	})
+}
+
+// Goal: an erase that arrives after its term deletes nothing. Method: its candidate's key is deleted while it is on its way.
+func TestErase_HasAFence(t *testing.T) {
+	t.Parallel()
+	testbed.Virtual(t, 1, func(bed *testbed.Cluster) {
+		a, server := application(bed, "a"), bed.Members[0]
+		token := a.Win("job")
+		server.Put("k", "v", 0)
+		a.Member().Delay(100*time.Millisecond, server)
+		a.Say("erase 1 job %d k", token)
+		bed.Pass(time.Millisecond)
+		_, err := pb.NewKVClient(server.Conn()).DeleteRange(bed.Context(),
+			&pb.DeleteRangeRequest{Key: []byte("job/"), RangeEnd: []byte("job0")})
+		testenv.Check(bed, err)
+		a.MustHear("deposed 1")
+		server.MustHave("k", "v")
 	})
 }

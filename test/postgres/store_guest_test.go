@@ -86,6 +86,23 @@ func TestStore_AddsFewStatements(t *testing.T) {
 	}
 }
 
+// Goal: erase deletes a key within its term, and not after it. Method: the term's key goes while the steward is idle.
+func TestStore_ErasesWithinATerm(t *testing.T) {
+	g := newStoreTeam(t)
+	app := g.add("app").Elect("--ttl=10m")
+	token := app.Win("job")
+	app.Say("put 1 job %d a v\nput 2 job %[1]d b v\nerase 3 job %[1]d a", token)
+	for range 3 {
+		app.MustHear("ok ")
+	}
+	g.sql("delete from veche where kind = 'key'")
+	app.Say("erase 4 job %d b", token)
+	app.MustHear("deposed 4")
+	if keys := g.sql("select convert_from(name, 'UTF8') from veche where kind = 'value'"); keys != "b" {
+		t.Errorf("the keys are %q", keys)
+	}
+}
+
 // Goal: while the table is blocked, a steward takes puts up to its limit, refuses the rest, and keeps answering.
 // Afterwards it takes puts again.
 func TestStore_RefusesPutsBeyondTheLimit(t *testing.T) {

@@ -23,6 +23,7 @@ func (e *electCall) suitApplication(fs *pflag.FlagSet) {
 		e.TellLoss = e.getenv(election.LossVariable) != ""
 		e.QuietLocks = e.getenv(election.LastingVariable) != ""
 		e.TellLocks = e.getenv(election.LocksVariable) != ""
+		e.TellErases = e.getenv(election.EraseVariable) != ""
 	}
 	switch yield := e.getenv(election.YieldVariable); {
 	case !e.stdio:

@@ -38,9 +38,7 @@ func (c *Client) Do(ctx context.Context, r election.Request, ttl time.Duration, 
 			_, err = pb.NewLeaseClient(conn).LeaseRevoke(ctx, &pb.LeaseRevokeRequest{ID: r.Lease})
 		case election.Remove:
 			key := []byte(r.Key())
-			_, err = ifCreated(ctx, conn, key, r.Token, &pb.RequestOp{
-				Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: &pb.DeleteRangeRequest{Key: key}},
-			})
+			_, err = ifCreated(ctx, conn, key, r.Token, remove(key))
 		case election.Preempt:
 			_, err = ifCreated(ctx, conn, []byte(r.Key()), r.Token, put([]byte(r.Key()), r.Value, r.Lease))
 		}
@@ -82,6 +80,12 @@ func (c *Client) PutIf(ctx context.Context, candidate string, token int64, key, 
 	return written, asRefusal(err)
 }
 
+// DeleteIf is PutIf for a deletion.
+func (c *Client) DeleteIf(ctx context.Context, candidate string, token int64, key string) (bool, error) {
+	held, err := ifCreated(ctx, c.Conn(), []byte(candidate), token, remove([]byte(key)))
+	return held, asRefusal(err)
+}
+
 // Delete deletes a key. Like PutIf, it makes one attempt.
 func (c *Client) Delete(ctx context.Context, key string) error {
 	_, err := pb.NewKVClient(c.Conn()).DeleteRange(ctx, &pb.DeleteRangeRequest{Key: []byte(key)})
@@ -90,6 +94,10 @@ func (c *Client) Delete(ctx context.Context, key string) error {
 
 func put(key []byte, value string, lease int64) *pb.RequestOp {
 	return &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: key, Value: []byte(value), Lease: lease}}}
+}
+
+func remove(key []byte) *pb.RequestOp {
+	return &pb.RequestOp{Request: &pb.RequestOp_RequestDeleteRange{RequestDeleteRange: &pb.DeleteRangeRequest{Key: key}}}
 }
 
 // ifCreated carries out an operation if a key has a create revision, and reports whether it has.

@@ -17,8 +17,8 @@ const (
 // An Access is a put, a delete or a read of an application. T is what its steward needs to carry it out.
 type Access[T any] struct {
 	Key      string // of a write; a read has none, and waits for no other access
-	Election string // of a put
-	Token    int64  // of a put
+	Election string // of a put, or of a delete within a term, which counts as one
+	Token    int64  // of that term
 	Bytes    int    // of its words
 	Work     T
 

@@ -29,6 +29,9 @@ const LastingVariable = "VECHE_LASTING"
 // LocksVariable is set in the environment of a steward whose application knows the line locks.
 const LocksVariable = "VECHE_LOCKS"
 
+// EraseVariable is set in the environment of a steward whose application knows the line erases.
+const EraseVariable = "VECHE_ERASE"
+
 // CloseVariable is set in the environment of a steward whose application knows the line closable.
 const CloseVariable = "VECHE_CLOSE"
 
