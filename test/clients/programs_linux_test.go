@@ -100,7 +100,11 @@ func endPrograms(
 			}
 			if line, killed := kills[name]; killed {
 				w.Overlap()
-				m.log.Await(line, "election", "job", "verdue")
+				// If the kernel's timer beats Python's thread, the sweeper kills, and knows no election.
+				got := m.log.Await("job", "verdue")
+				for !child.HasAll(got, line, "election") && !child.HasAll(got, "were killed", "had died") {
+					got = m.log.Await("job", "verdue")
+				}
 			} else {
 				w.Overlap("outsider")
 			}
