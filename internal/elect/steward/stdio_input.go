@@ -58,7 +58,7 @@ func (s *stdio) read(in io.Reader) {
 	}
 	go func() {
 		defer close(lines)
-		for r, long := bufio.NewReader(in), make(slots, longLinesMax); ; {
+		for r, long := bufio.NewReaderSize(in, keyMax), make(slots, longLinesMax); ; {
 			line, whole, err := readLine(r)
 			if err != nil || string(line) == "close\n" { // a line without its end is dropped: it may be cut within a number
 				s.post(s.inputEnds)

@@ -8,7 +8,7 @@ const (
 	BacklogMax, accessBytes = 128 << 20, 1 << 10
 	// The accesses that are under way are at most underWayMax, and none joins them beyond underWayBytes. A renewal may
 	// have to wait behind them. A read counts as readBytes there, since its answer may be large.
-	underWayMax, underWayBytes, readBytes = 1024, 8 << 20, 64 << 10
+	underWayMax, underWayBytes, readBytes = 256, 4 << 20, 32 << 10
 	// skipAbove is how many puts of a term may wait for their key before only the latest is sent. Up to then, a watcher
 	// of the key sees each value.
 	skipAbove = 100

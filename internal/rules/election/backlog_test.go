@@ -38,9 +38,9 @@ func TestBacklog_IsBounded(t *testing.T) {
 		writes         bool
 		held, underWay int
 	}{
-		"tiny puts":   {0, true, 131_072, 1024},
+		"tiny puts":   {0, true, 131_072, 256},
 		"tiny gets":   {0, false, 131_072, 128},
-		"large puts":  {1 << 20, true, 127, 8},
+		"large puts":  {1 << 20, true, 127, 4},
 		"whole lines": {LineMax, true, 7, 1},
 	} {
 		b, held := &Backlog[int]{}, 0

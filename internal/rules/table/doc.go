@@ -13,7 +13,7 @@
 //
 // A Calendar decides when a lease is overdue, and a History notices lost commits. A Waiter chooses between hints and
 // polls, and Extras says when hints can be sent. An Absence times the creation of the table. A Timeout and a
-// Precedence deal with a slow database.
+// Precedence deal with a slow database, and a Share with many puts.
 //
 // # The rules
 //
@@ -74,7 +74,8 @@
 //	  - Few stewards listen, since each NOTIFY in the database wakes every listening process. A steward listens while it
 //	    is among the first three of a queue or nears them quickly, and for 10 s after that. It uses its one connection,
 //	    while that is idle.
-//	  - A key says whether its steward sends hints. A waiter drops its quick polls only if all keys before it say so.
+//	  - A key says whether its steward could send hints when it entered. A waiter listens either way, but drops its
+//	    quick polls only if all keys before it say so.
 //	  - Without hints, the next candidate stays alert, since a deploy stops the master some time after the queue has
 //	    moved. Its pause is 32 ms after a second, 100 ms after ten, and 500 ms after four minutes. That costs about 500
 //	    further polls for each move.
@@ -89,6 +90,13 @@
 //
 // The server needs longer to plan those statements than to run them. So a direct connection prepares them after its
 // eighth write, and its messages then have EXECUTE in their places.
+//
+// # Many puts
+//
+// Puts that wait for the connection share one statement, in which each has its own fence. So do gets. None waits for
+// another to come. Like any write, the transaction first locks the row with the revision, so no two of them deadlock.
+// If the server undoes it, its halves are tried, until the put that is the cause fails alone. If its answer is lost,
+// the outcome of all its puts is unknown.
 //
 // # A slow database
 //
