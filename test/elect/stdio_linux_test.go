@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"veche/internal/dev/child"
 	"veche/internal/dev/testbed"
@@ -55,6 +56,28 @@ func TestStdio_KillsAnOverdueApplication(t *testing.T) {
 	a.Log.Await("the application was killed", "election=job token=2", "kill_overdue=False")
 	a.Log.Await("term ended")
 	s.elect("job", "--", "true").MustExit(0)
+	history := s.start(s.veche, "elections", "job", "--history", "--endpoints", s.endpoints)
+	history.Out.Await("it was killed, since its job ran on after it or its steward was paused")
+}
+
+// Goal: an application whose timer ends it gets time to release many lost terms, but not for ever. Method: it
+// releases none. Its promise runs out before the respite does.
+func TestStdio_GivesTimeToReleaseManyTerms(t *testing.T) {
+	const terms, ttl, grace = 500, 4 * time.Second, time.Second
+	t.Setenv("VECHE_ENDS_ITSELF", "timer")
+	s := loneShell(t, 1, testbed.Options{})
+	a := s.application(fmt.Sprint("--ttl=", ttl), fmt.Sprint("--grace=", grace), "--kill-overdue")
+	a.Say("campaign job")
+	a.Out.Await("elected job 2")
+	a.Say("ask 1")
+	a.Out.Await("valid 1")
+	<-time.After(ttl / 4)
+	lost := time.Now()
+	a.Say(strings.Repeat("stopping job 2\n", terms))
+	a.MustExit(-1)
+	if waited := time.Since(lost); waited < grace+ttl/2 {
+		t.Errorf("the application was killed after %v", waited)
+	}
 }
 
 // Goal: a steward that wakes from a pause first reads what the application has written. If that has released its term,

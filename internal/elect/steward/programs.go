@@ -3,6 +3,7 @@ package steward
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"math"
 	"time"
 
@@ -142,7 +143,11 @@ func (p *programs) kill(name string) {
 			p.cfg.Log.Warn("programs of the term have not ended, so its release waits for up to a TTL", "election", name)
 		}
 		if t.Struck {
-			p.cfg.Log.Warn(pgroup.KilledText, "election", name, "token", t.token, "to_prevent", pgroup.KilledRemedy)
+			advice := slog.String("to_prevent", pgroup.KilledRemedy)
+			if p.rules.Works(name, t.token) || p.history.death.Reason != "" {
+				advice = slog.String("why", "the term has run out before its job has returned, or the application has died")
+			}
+			p.cfg.Log.Warn(pgroup.KilledText, "election", name, "token", t.token, advice)
 		}
 	}
 }

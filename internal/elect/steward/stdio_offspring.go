@@ -20,7 +20,7 @@ func (s *stdio) markOffspring() {
 
 // releaseOffspring lets go of what the application has started, if all its jobs have ended in good order.
 func (s *stdio) releaseOffspring() {
-	if _, works := s.anyJob(); s.started != nil && !works {
+	if s.started != nil && !s.rules.Working() {
 		s.started.Release()
 		s.started = nil
 	}
@@ -44,7 +44,7 @@ func (s *stdio) endOffspring() {
 		remedy := "release the term before the application exits, " +
 			"and start a program that is no part of a job with prlimit --locks=unlimited; "
 		if len(s.overdue) > 0 {
-			remedy = overdueRemedy
+			remedy = s.advice(s.explained).Remedy + "; "
 		}
 		s.announce("programs were killed, since their application has ended within its term", t,
 			"pids", killed, "to_prevent", remedy+keepApplication)

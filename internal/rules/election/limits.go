@@ -40,7 +40,8 @@ const CloseVariable = "VECHE_CLOSE"
 const DeployVariable, DeployWaiting, DeployPassed = "VECHE_DEPLOY", "waiting", "passed"
 
 // EndsItselfVariable is set in the environment of a steward whose application ends its own process if a job is overdue.
-const EndsItselfVariable = "VECHE_ENDS_ITSELF"
+// With the value EndsByTimer, a timer of the kernel does so even if that process is frozen.
+const EndsItselfVariable, EndsByTimer = "VECHE_ENDS_ITSELF", "timer"
 
 // StderrVariable is the number of an inherited descriptor, if a steward's standard error is read only while its
 // application lives. The line that explains the application's end goes there.

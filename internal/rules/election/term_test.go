@@ -30,3 +30,15 @@ func TestLease_CountsFromTheSending(t *testing.T) {
 		t.Errorf("the lease is sure until %d, want %d", got, want)
 	}
 }
+
+// Goal: Working counts each job once, however often it is done.
+func TestTerm_WorksUntilItIsDone(t *testing.T) {
+	s := elected(t, false)
+	s.Done("job", 4)
+	before := s.Working()
+	s.Done("job", 5)
+	s.Died()
+	if s.Step(100 * ms); !before || s.Working() || s.jobs != 0 {
+		t.Errorf("it has worked: %v, and then counts %d jobs", before, s.jobs)
+	}
+}
