@@ -12,10 +12,14 @@ import (
 func (s *Steward) call(t *term, job func(context.Context, Term) error) (called bool, err error) {
 	ctx, ending := jobContext{t.ctx, t}, []string{"failed", "the job panicked"}
 	if ctx.Err() != nil {
+		t.returned.Store(true)
 		return false, nil
 	}
 	s.take(t)
-	defer func() { t.explain(ending...) }()
+	defer func() {
+		t.returned.Store(true) // at once, since thousands of jobs may be waiting for the lock
+		t.explain(ending...)
+	}()
 	err = job(ctx, Term{t})
 	switch {
 	case t.ctx.Err() != nil:

@@ -1,12 +1,14 @@
 package elect
 
 import (
+	"context"
 	"io"
 	"log/slog"
 	"testing"
 	"time"
 
 	"veche/internal/dev/testenv"
+	"veche/internal/rules/election"
 )
 
 // electedTerm returns a term of a steward without a process.
@@ -31,4 +33,24 @@ func TestOverdue_DoesNotWaitForTheLogger(t *testing.T) {
 			t.Error("Overdue waits for the logger")
 		}
 	})
+}
+
+// Goal: a job that has returned is not overdue, however long its release waits. Method: another goroutine holds the
+// lock, and the time runs out. A mistake kills this process.
+func TestOverdue_EndsWhenTheJobReturns(t *testing.T) {
+	held := electedTerm(t, Config{Logger: slog.Default(), Overdue: func() { t.Error("the job is overdue") }})
+	s, released := held.link.steward, make(chan struct{})
+	held.start()
+	held.deadline.Store(int64(election.Never))
+	s.taken = make(chan struct{})
+	go func() {
+		defer close(released)
+		_, _ = s.call(held, func(context.Context, Term) error { s.mu.Lock(); return nil })
+	}()
+	if testenv.Await(10*time.Second, time.Millisecond, held.returned.Load) {
+		held.enforce(0, time.Second)
+	}
+	held.reportOverdue()
+	s.mu.Unlock()
+	<-released
 }

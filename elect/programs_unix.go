@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"net"
 	"os"
 	"os/exec"
@@ -23,9 +24,12 @@ type programs struct{ pgroup.Groups }
 // kill kills the programs of t, and logs that if any still ran. The logger may be blocked.
 func (p *programs) kill(t *term) {
 	if p.Kill() {
+		advice := slog.String("to_prevent", pgroup.KilledRemedy)
+		if t.why == election.Gone || t.why == election.Closed {
+			advice = slog.String("after", t.why.Advice().Cause)
+		}
 		briefly(func() {
-			t.link.steward.cfg.Logger.Warn(pgroup.KilledText,
-				"election", t.held.Election, "token", t.held.Token, "to_prevent", pgroup.KilledRemedy)
+			t.link.steward.cfg.Logger.Warn(pgroup.KilledText, "election", t.held.Election, "token", t.held.Token, advice)
 		})
 	}
 }
