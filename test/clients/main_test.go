@@ -19,6 +19,8 @@ func TestMain(m *testing.M) {
 		runPuppet()
 	case "master":
 		runMaster(os.Args[2])
+	case "outage":
+		runOutage(os.Args[2], os.Args[3], os.Args[4])
 	case "contender":
 		runContender(os.Args[2], os.Args[3], os.Args[4])
 	default:

@@ -71,6 +71,10 @@ func TestOverdue_APackageEndsItsOwnProcess(t *testing.T) {
 				if !strings.Contains(name, "frozen") {
 					c.process.Log.Await("veche: ending this", "has outlasted the term 2 of the election", "job", "verdue")
 				}
+				if log := c.process.Log.String(); language != "Erlang" && !strings.Contains(name, "frozen") &&
+					(!strings.Contains(log, "after its steward had ended") || strings.Contains(log, "TTL")) {
+					t.Errorf("the advice does not fit:\n%s", log)
+				}
 				if log := c.stewardLog(); strings.Contains(log, "beside the next master") {
 					t.Errorf("the steward has not waited for that:\n%s", log)
 				}
@@ -141,6 +145,41 @@ func TestOverdue_EndsALongStepByDefault(t *testing.T) {
 			if w.Overlap(); runs(strconv.Itoa(m.pid)) {
 				t.Error("the application runs beside the next master")
 			}
+		})
+	}
+}
+
+// Goal: Python's log and standard error name the cause of a kill, and advise what fits it. The log needs no steward.
+func TestOverdue_PythonNamesTheCause(t *testing.T) {
+	t.Parallel()
+	var all overlapping
+	defer all.Wait()
+	for name, c := range map[string]struct{ fault, cause, remedy string }{
+		"close":  {`with contextlib.suppress(TimeoutError): steward.close(0)`, "close had run out of time", "give close"},
+		"yield":  {`with veche.Steward(**place).lead("job", priority=2): pass`, "yield", "raise yield_grace"},
+		"outage": {`os.kill(int(sys.argv[3]), signal.SIGSTOP)`, "its lease could not be renewed", "term.remaining()"},
+	} {
+		all.run(t, name, func(t *testing.T, started func()) {
+			s := startService(t)
+			cmd := exec.Command(python, "-uc", `
+import contextlib, logging, os, signal, sys, threading, time, veche
+logging.basicConfig(stream=sys.stdout)
+place, begun = dict(program=sys.argv[1], endpoints=sys.argv[2], ttl=20), threading.Event()
+steward = veche.Steward(**place, yield_grace=0.1, grace=5)
+def job():
+	with steward.lead("job", priority=1):
+		begun.set()
+		time.sleep(600)
+threading.Thread(target=job).start()
+begun.wait()
+`+c.fault, s.program, s.endpoint, strconv.Itoa(s.server.Process().Process.Pid))
+			cmd.Env = append(os.Environ(), pythonEnv...)
+			application := child.Start(t, cmd)
+			started()
+			application.Out.Await("ERROR:veche:this process is about to be killed", "'job'", c.cause, c.remedy)
+			application.Log.Await("has outlasted", c.cause)
+			application.MustExit(-1)
+			s.server.Resume()
 		})
 	}
 }

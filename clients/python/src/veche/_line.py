@@ -18,13 +18,22 @@ def _bytes(word: str) -> bytes:
     return word.encode("utf-8", "surrogateescape")
 
 
+def _is_plain(text: str) -> bool:
+    return text.isascii() and text.isprintable() and "%" not in text
+
+
 def encode(*words: str) -> bytes:
     """Return the line that consists of words, with its newline."""
+    line = " ".join(words)
+    if all(words) and line.count(" ") == len(words) - 1 and _is_plain(line):  # the same, but much faster
+        return line.encode() + b"\n"
     return " ".join(quote_from_bytes(_bytes(word), _PLAIN) or "%" for word in words).encode() + b"\n"
 
 
 def decode(line: bytes) -> list[str]:
     """Return the words of a line. Bytes that are not UTF-8 become surrogates, as in file names."""
+    if b"%" not in line and line.isascii():
+        return [word.decode() for word in line.split()]
     return [
         "" if word == b"%" else unquote_to_bytes(word).decode("utf-8", "surrogateescape")
         for word in line.split()

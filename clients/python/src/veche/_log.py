@@ -81,6 +81,10 @@ class Log:
     def error(self, message: str) -> None:
         self._add(_package, logging.ERROR, [message])
 
+    def error_at_once(self, message: str) -> None:
+        """Call the handlers on this thread, ahead of the events that wait, and also after stop."""
+        self._emit(_package, logging.ERROR, [message])
+
     def flush(self, seconds: float = FLUSH_MAX) -> None:
         """Wait until the handlers have got the events that were added so far."""
         added = self._added

@@ -106,9 +106,13 @@ class Process:
 
     def flush(self) -> None:
         """Wait until the lines that were sent have reached the steward's input, or cannot."""
-        self._queue.put(written := Flag())
+        self.when_written(written := Flag())
         if not self._mute:
             written.wait(_FLUSH_MAX)
+
+    def when_written(self, flag: Flag) -> None:
+        """Set a flag once the lines that were sent have reached the steward's input."""
+        self._queue.put(flag)
 
     def close_input(self) -> None:
         """Close the steward's input after the lines that are queued."""
@@ -116,24 +120,34 @@ class Process:
         self._queue.put(b"")
 
     def _write(self) -> None:
-        with contextlib.suppress(BrokenPipeError):
-            for line in iter(self._queue.get, b""):
-                if isinstance(line, Flag):
-                    line.set()
-                    continue
-                rest = memoryview(line)
-                while rest:
-                    stay_in(self._pid)
-                    try:
-                        rest = rest[os.write(self._input, rest) :]
-                    except BlockingIOError:
-                        self._await(self._input, None)
+        closed = False
+        while not closed:
+            # Each write releases the GIL, which is slow to come back. So one takes all the lines that wait.
+            items = [self._queue.get(), *(self._queue.get() for _ in range(self._queue.qsize()))]
+            lines = [item for item in items if isinstance(item, bytes)]
+            if closed := b"" in lines:
+                del lines[lines.index(b"") :]
+            try:
+                self._write_all(memoryview(b"".join(lines)))
+            except BrokenPipeError:
+                closed = True
+            for item in items:
+                if isinstance(item, Flag):
+                    item.set()
         stay_in(self._pid)
         _close(self._input)
         self._mute = True
         while not self._queue.empty():
             if isinstance(waiter := self._queue.get(), Flag):
                 waiter.set()
+
+    def _write_all(self, rest: memoryview) -> None:
+        while rest:
+            stay_in(self._pid)
+            try:
+                rest = rest[os.write(self._input, rest) :]
+            except BlockingIOError:
+                self._await(self._input, None)
 
     def _await(self, fd: int, milliseconds: int | None) -> bool:
         """Wait until the steward's input takes more, or its output has more. Report whether it does."""

@@ -28,9 +28,10 @@ class Supervisor:
     def __init__(self, setting: Setting) -> None:
         _fork.catch_up()
         self.state = State()
-        self._setting, self._ends_itself = setting, setting.kills_overdue and _overdue.possible()
+        method = _overdue.method() if setting.kills_overdue else ""
+        self._setting, self._ends_itself = setting, bool(method)
         self._stderr = _stderr.lasting() if self._ends_itself else 2
-        self._variables = {**setting.variables, "VECHE_ENDS_ITSELF": "1" if self._ends_itself else ""}
+        self._variables = {**setting.variables, "VECHE_ENDS_ITSELF": method}
         self._claim = threading.Lock()  # held for good by the thread that serves
         self._started, self._ended = Flag(), Flag()
         self._failure: Error | None = None  # why the first process did not start
@@ -86,7 +87,9 @@ class Supervisor:
         if state.link:
             state.call(state.link.process.kill)
         self._ended.wait()
-        raise TimeoutError(f"the steward was killed after {timeout} s")
+        jobs = self._ends_itself and not state.idle.is_set()
+        fate = "; unless its jobs end, this process is killed when their terms run out" if jobs else ""
+        raise TimeoutError(f"the steward was killed after {timeout} s{fate}")
 
     def _await_end(self, timeout: float | None) -> bool:
         begun = time.monotonic()
