@@ -217,11 +217,7 @@ export class Cluster extends Drawing {
     this.discs.end();
     this.drawFlights(s, t);
     this.drawLost(s);
-    if (this.jobs) this.jobs(s);
-    else if (s.jobs) {
-      this.jobs = () => {};
-      import("./jobs.js").then((j) => j.addJobs(this));
-    }
+    this.jobs?.(s);
     const from = s.servers.find((v) => v.up && v.transferee),
       a = from && this.places.get(from.id),
       b = from && this.places.get(from.transferee);

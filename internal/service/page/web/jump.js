@@ -28,7 +28,7 @@ const highest = (kind, max, h) =>
 
 /**
  * Goes to the next happening of a kind, looking ahead for it, or to the last one.
- * @param {import("./types.js").Shown} run
+ * @param {import("./run.js").Shown} run
  * @param {Kind} kind
  * @param {number} way 1 or -1
  * @returns {boolean} whether there was one

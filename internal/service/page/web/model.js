@@ -33,7 +33,7 @@ const failed = (e) => t("ui.fail", { why: String(e?.message ?? e) });
 const arriving = (share) => $("loading-bar")?.setAttribute("value", String(share));
 
 export class Model {
-  run = /** @type {import("./types.js").Shown} */ (/** @type {unknown} */ (null)); // until the first scene is open
+  run = /** @type {import("./run.js").Shown} */ (/** @type {unknown} */ (null)); // until the first scene is open
   /** @type {Record<string, WebAssembly.Module>} */
   modules = {};
   /** @type {SceneInfo[]} */
@@ -436,6 +436,10 @@ export class Model {
       e.ghost = this.shadow ?? beside ?? null;
       e.history = this.run.branch.past.view;
       e.state = s;
+    }
+    if (s.jobs && !$("cluster").jobs) {
+      $("cluster").jobs = () => {};
+      import("./jobs.js").then((j) => j.addJobs($("cluster")));
     }
     $("clock").textContent = clock(s.now);
     if (told)

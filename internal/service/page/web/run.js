@@ -11,6 +11,7 @@ import { Past } from "./history.js";
 /** @typedef {import("./core.js").Core} Core */
 /** @typedef {import("./core.js").Image} Image */
 /** @typedef {{at: number, command: string}} Action */
+/** What the model shows: a run, or a recording in its place. @typedef {Run & Partial<import("./types.js").Replayed>} Shown */
 
 /**
  * A moment of a branch with the memory of the core.

@@ -210,6 +210,4 @@
  * @property {(kind: "beat"|"term"|"election"|"commit"|"violation", way: number) => boolean} jump
  */
 
-/** What the model shows: a run, or a recording in its place. @typedef {import("./run.js").Run & Partial<Replayed>} Shown */
-
 export {};
