@@ -81,7 +81,7 @@ func TestDemo_FaultsInTheBrowser(t *testing.T) {
 	if took := js[string](b, `document.querySelector("#faults .said").textContent.match(/ за (\S+) мс/)?.[1] ?? ""`); took == "" || strings.Contains(took, ".") {
 		t.Errorf("in Russian it took %q ms", took)
 	}
-	if said := js[string](b, `import("/web/words.js").then((w) => [w.num(6.84, 1), w.t("live.s", {n: 6.8}), w.t("live.ms", {n: "<100"})].join())`); said != "6,8,6,8 с,<100 мс" {
+	if said := js[string](b, `import("/web/shared/words.js").then((w) => [w.num(6.84, 1), w.t("live.s", {n: 6.8}), w.t("live.ms", {n: "<100"})].join())`); said != "6,8,6,8 с,<100 мс" {
 		t.Errorf("numbers in Russian: %s", said)
 	}
 	b.quiet(origin)

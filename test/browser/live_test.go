@@ -221,7 +221,7 @@ func TestPage_ReelIsBoundedAndExact(t *testing.T) {
 	url, _ := stagedPage(t)
 	b := open(t)
 	b.visit(url + "/")
-	got := js[map[string]float64](b, `import(location.origin + "/web/recording.js").then(async ({ Reel, Recording, lines }) => {
+	got := js[map[string]float64](b, `import(location.origin + "/web/shared/recording.js").then(async ({ Reel, Recording, lines }) => {
 		const reel = new Reel(), zero = Date.parse("2026-01-01T00:00:00Z"), at = (ms) => new Date(zero + ms).toISOString();
 		const member = (id, role, index, age = 0, trouble) => ({ id, name: id, age_ms: age, clock_ms: id === "b" ? 5000 : 0, trouble, look: { log: [], heard: [],
 			status: { role, term: 3, commit: index, last_index: index, members: [], election_timeout_ms: [150, 300], leader: { id: "a", name: "a" } } } });

@@ -78,8 +78,8 @@ func TestLoading_ShowsTheError(t *testing.T) {
 	const failed = "The model could not be loaded."
 	b := open(t)
 	for _, c := range []struct{ missing, why string }{
-		{"/web/core.js", "/web/model.js"}, // the browser names only the first module
-		{"/web/text/en.json", "web/text/en.json: 404 Not Found"},
+		{"/built/model/core.js", "/built/model/model.js"}, // the browser names only the first module
+		{"/web/shared/text/en.json", "web/shared/text/en.json: 404 Not Found"},
 		{modelFile, "built/model.wasm.gz: 404 Not Found"},
 	} {
 		b.visit(serveModel(t, c.missing, http.NotFound))

@@ -128,8 +128,8 @@ func TestMany_EveryQuestion(t *testing.T) {
 	} {
 		found := later[[]bool](b, fmt.Sprintf(`(async () => {
 			await veche.open(%q);
-			const { search, questions } = await import(new URL("web/find.js", location.href));
-			const { read } = await import(new URL("web/links.js", location.href));
+			const { search, questions } = await import(new URL("built/model/find.js", location.href));
+			const { read } = await import(new URL("built/model/links.js", location.href));
 			const link = veche.link(), l = { ...read(link.slice(link.indexOf("#"))), actions: [], at: null };
 			const work = search(veche.run.another(), l, { watch: () => questions[%q].watch(%d), most: 20, length: 3000 }, { seed: 0, at: 0, tried: 0, skipped: 0, simulated: 0 });
 			let step = work.next();
@@ -180,8 +180,8 @@ func TestMany_WhenItBecameInevitable(t *testing.T) {
 		Hash   string
 	}) {
 		out.Shares = later[[]float64](b, `(async () => {
-			const { Odds } = await import(new URL("web/odds.js", location.href));
-			const { read } = await import(new URL("web/links.js", location.href));
+			const { Odds } = await import(new URL("built/model/odds.js", location.href));
+			const { read } = await import(new URL("built/model/links.js", location.href));
 			const run = veche.run, link = veche.link();
 			const o = new Odds(run.another(), { ...read(link.slice(link.indexOf("#"))), at: null }, run.branch.end, 25);
 			for (const work of [o.past(), o.all()]) for (const _ of work);

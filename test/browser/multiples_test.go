@@ -26,7 +26,7 @@ func (b *tab) besides(n int) {
 // ringHashes are the runs that are shown side by side, each with its hash.
 func (b *tab) ringHashes() (all map[string]string) {
 	b.t.Helper()
-	text := later[string](b, `import("./web/multiples.js").then((m) => JSON.stringify(Object.fromEntries([...m.runs()].map(([id, r]) => [id, r.hash()]))))`)
+	text := later[string](b, `import("./built/model/multiples.js").then((m) => JSON.stringify(Object.fromEntries([...m.runs()].map(([id, r]) => [id, r.hash()]))))`)
 	if err := json.Unmarshal([]byte(text), &all); err != nil {
 		b.t.Fatal(err)
 	}

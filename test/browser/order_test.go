@@ -205,7 +205,7 @@ func TestOrder_NothingIsDoneToManyAtOnce(t *testing.T) {
 	testenv.Parallel(t)
 	b, origin := openModel(t, "#s=even-sizes&t=900&w=checkquorum&l=en")
 	b.besides(4)
-	if have := later[string](b, `import("./web/multiples.js").then((m) => [...m.runs().values()].map((r) => r.state.without.join()).join(" "))`); have != "checkquorum checkquorum checkquorum checkquorum" {
+	if have := later[string](b, `import("./built/model/multiples.js").then((m) => [...m.runs().values()].map((r) => r.state.without.join()).join(" "))`); have != "checkquorum checkquorum checkquorum checkquorum" {
 		t.Errorf("the rules that are left out are %q", have)
 	}
 	for _, key := range []string{"a", "x", "q"} {

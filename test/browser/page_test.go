@@ -319,7 +319,7 @@ func TestPage_ShowsMarkupAsText(t *testing.T) {
 		}
 		return len(shows) > 0, text
 	})
-	if n := js[int](b, `document.querySelectorAll("img, script:not([src='web/live.js'])").length`); n != 0 {
+	if n := js[int](b, `document.querySelectorAll("img, script:not([src='web/dashboard/live.js'])").length`); n != 0 {
 		t.Errorf("%d elements were made of text", n)
 	}
 	if js[bool](b, `"owned" in window`) {

@@ -120,10 +120,10 @@ func TestModel_OnTheHTTPPortAlone(t *testing.T) {
 		} else if res.StatusCode != 200 && res.StatusCode != 503 { // 503 if it is not built
 			t.Errorf("/model: %d", res.StatusCode)
 		}
-		if res, _ := r.ask("GET", r.monitorURL("/web/files.js"), ""); res.StatusCode != 200 || strings.Contains(res.Header.Get("Content-Security-Policy"), "unsafe") {
-			t.Errorf("/web/files.js: %d %v", res.StatusCode, res.Header)
+		if res, _ := r.ask("GET", r.monitorURL("/web/shared/files.js"), ""); res.StatusCode != 200 || strings.Contains(res.Header.Get("Content-Security-Policy"), "unsafe") {
+			t.Errorf("/web/shared/files.js: %d %v", res.StatusCode, res.Header)
 		}
-		for _, path := range []string{"/model", "/web/files.js", "/built/model.wasm.gz"} {
+		for _, path := range []string{"/model", "/web/shared/files.js", "/built/model.wasm.gz"} {
 			if res, _ := r.ask("GET", r.clientURL(path), ""); res.StatusCode != http.StatusNotFound {
 				t.Errorf("the client port has %s: %d", path, res.StatusCode)
 			}
@@ -185,7 +185,7 @@ func TestGuard_PanicEndsOneRequest(t *testing.T) {
 // Method: request its parts on both ports; package page tests their contents.
 func TestPage_SelfContained(t *testing.T) {
 	withRig(t, nil, func(t *testing.T, r *rig) {
-		for path, kind := range map[string]string{"/": "text/html", "/web/live.js": "javascript", "/web/live.css": "text/css", "/web/icon.svg": "image/svg", "/cluster?once": "json"} {
+		for path, kind := range map[string]string{"/": "text/html", "/web/dashboard/live.js": "javascript", "/web/dashboard/live.css": "text/css", "/web/shared/icon.svg": "image/svg", "/cluster?once": "json"} {
 			res, text := r.ask("GET", r.monitorURL(path), "")
 			if res.StatusCode != 200 || !strings.Contains(res.Header.Get("Content-Type"), kind) || text == "" {
 				t.Errorf("%s: %d %s", path, res.StatusCode, res.Header.Get("Content-Type"))

@@ -103,7 +103,8 @@ func (r release) tag() error {
 		return err
 	}
 	git("add", "--all")
-	git("add", "--force", "internal/service/page/built/*.gz", "internal/service/page/built/*.json")
+	git("add", "--force", "internal/service/page/built/*.gz", "internal/service/page/built/*.json",
+		"internal/service/page/built/model")
 	message := "release: " + path + " " + version
 	git("tag", "--annotate", "-m", message, version, git("commit-tree", "-p", head, "-m", message, git("write-tree")))
 	if s.err == nil && r.project == "" {

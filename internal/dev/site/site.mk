@@ -14,7 +14,7 @@ site: model
 	$(VECHE) model --site bin/site --file bin/veche-model.html
 	sed 's,<a id="manual" \(.*\) hidden>,<a id="manual" href="../" \1>,' bin/site/index.html >bin/site/linked && mv bin/site/linked bin/site/index.html
 	go run ./internal/dev/site bin/book/src && cp internal/dev/site/book.toml internal/dev/site/site.css internal/dev/site/site.js bin/book
-	mkdir bin/book/theme && cp internal/service/page/web/icon.svg bin/book/theme/favicon.svg
+	mkdir bin/book/theme && cp internal/service/page/web/shared/icon.svg bin/book/theme/favicon.svg
 	@$(call use_tool,mdbook,$(MDBOOK_VERSION)); mdbook build bin/book
 	mv bin/site bin/book/book/model && mv bin/book/book bin/site && rm -r bin/book
 	@echo 'bin/site now has the manual, and the model below it. Try: python3 -m http.server -b 127.0.0.1 -d bin/site'

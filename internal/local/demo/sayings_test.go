@@ -12,7 +12,7 @@ import (
 // Goal: the dashboard says the same as the terminal. Method: compare the sentences
 // with the page's English texts; that it says them all in Russian is tested there.
 func TestSayings_AreThePagesTexts(t *testing.T) {
-	b, err := os.ReadFile("../../service/page/web/text/live.en.json")
+	b, err := os.ReadFile("../../service/page/web/shared/text/live.en.json")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,10 @@
 // What it must never do: fetch anything from elsewhere, or let a name or a key
 // that came from a cluster become markup.
 //
-// Where to start reading: web/types.js says what the parts of the page say to
-// each other; web/model.js is the model's page, web/live.js the dashboard's.
+// The dashboard is in web/dashboard, and the drawings that both pages use are in web/shared. The model's page
+// belongs to its layer, in internal/sim/model/web. The model's build copies it to built/model, and the paths of its
+// imports begin there.
+//
+// Where to start reading: web/shared/types.js says what the parts say to each other, and web/dashboard/live.js is the
+// dashboard's page.
 package page

@@ -24,6 +24,7 @@ func newHandler(files fs.FS) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /model/{$}", http.RedirectHandler("/model", http.StatusFound)) // its parts have relative addresses
 	if !built(files) {
+		mux.HandleFunc("GET /model", notBuilt)
 		mux.HandleFunc("GET /"+buildFile, func(w http.ResponseWriter, _ *http.Request) { // the dashboard asks whether there is a model
 			w.Header().Set("Content-Type", kinds[".json"])
 			w.Header().Set("Cache-Control", "no-store")
@@ -37,13 +38,13 @@ func newHandler(files fs.FS) http.Handler {
 		a, ok := assetOf(files, name)
 		switch {
 		case !ok, name == buildFile && !built(files):
-		case name == "web/live.html":
+		case name == dashboardPage:
 			mux.Handle("GET /{$}", a)
 			mux.Handle("GET /replay.html", a)
-		case name == "web/model.html" && built(files):
-			mux.Handle("GET /model", widened(a))
-		case name == "web/model.html":
-			mux.HandleFunc("GET /model", notBuilt)
+		case name == modelPage:
+			if built(files) {
+				mux.Handle("GET /model", widened(a))
+			}
 		default:
 			mux.Handle("GET /"+name, a)
 		}

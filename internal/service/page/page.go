@@ -15,7 +15,7 @@ import (
 )
 
 // content is what is written by hand (web) and what is made of it (built): the
-// model as WebAssembly. The latter is not in the repository, so it may be missing.
+// model with its page. The latter is not in the repository, so it may be missing.
 //
 //go:embed web built
 var content embed.FS
@@ -26,6 +26,12 @@ const (
 	modelFile = "built/model.wasm.gz"
 	labFile   = "built/lab.wasm.gz"
 	buildFile = "built/build.json"
+)
+
+// The two pages.
+const (
+	dashboardPage = "web/dashboard/live.html"
+	modelPage     = "built/model/model.html"
 )
 
 // ErrNotBuilt says that this program was built without the model.
@@ -107,8 +113,9 @@ func unpack(b []byte) ([]byte, error) {
 
 // built says whether a tree has the model.
 func built(files fs.FS) bool {
-	_, err := fs.Stat(files, modelFile)
-	return err == nil
+	_, noProgram := fs.Stat(files, modelFile)
+	_, noPage := fs.Stat(files, modelPage)
+	return noProgram == nil && noPage == nil
 }
 
 // Built says whether this program was built with the model.

@@ -25,10 +25,10 @@ import (
 func small() fstest.MapFS {
 	files := fstest.MapFS{}
 	for name, text := range map[string]string{
-		"web/live.html":    "<!doctype html><p>live",
-		"web/model.html":   "<!doctype html><head><link rel=\"stylesheet\" href=\"web/m.css\"><link rel=\"icon\" href=\"web/icon.svg\"><script type=\"module\" src=\"web/model.js\"></script></head><body></body>",
+		dashboardPage:      "<!doctype html><p>live",
+		modelPage:          "<!doctype html><head><link rel=\"stylesheet\" href=\"web/m.css\"><link rel=\"icon\" href=\"web/icon.svg\"><script type=\"module\" src=\"web/model.js\"></script></head><body></body>",
 		"web/model.js":     "import {b} from \"./b.js\";\nimport \"./a.js\";\nb();\n",
-		"web/b.js":         "import {a} from \"./a.js\";\nexport const b = a;\n",
+		"web/b.js":         "import {a} from \"../web/a.js\";\nexport const b = a;\n",
 		"web/a.js":         "export const a = () => 1; // </script>\n",
 		"web/m.css":        "p{color:red}",
 		"web/later.css":    "b{color:red}",
@@ -39,6 +39,23 @@ func small() fstest.MapFS {
 		labFile:            string(pack([]byte("\x00lab"))),
 	} {
 		files[name] = &fstest.MapFile{Data: []byte(text)}
+	}
+	return files
+}
+
+// sources returns the real files where a build puts them, with a stand-in for the model's WebAssembly.
+func sources(t *testing.T) fstest.MapFS {
+	t.Helper()
+	files := fstest.MapFS{modelFile: &fstest.MapFile{Data: pack([]byte("\x00asm"))}}
+	for to, from := range map[string]fs.FS{"web": os.DirFS("web"), "built/model": os.DirFS("../../sim/model/web")} {
+		testenv.Check(t, fs.WalkDir(from, ".", func(name string, d fs.DirEntry, err error) error {
+			if err != nil || d.IsDir() {
+				return err
+			}
+			b, err := fs.ReadFile(from, name)
+			files[path.Join(to, name)] = &fstest.MapFile{Data: b}
+			return err
+		}))
 	}
 	return files
 }
@@ -183,7 +200,7 @@ func TestSite_Whole(t *testing.T) {
 	if err := site(files, dir); err != nil {
 		t.Fatal(err)
 	}
-	for from, to := range map[string]string{"web/model.html": "index.html", "web/a.js": "web/a.js", modelFile: modelFile, "web/text/en.json": "web/text/en.json", "web/live.html": "replay.html"} {
+	for from, to := range map[string]string{modelPage: "index.html", "web/a.js": "web/a.js", modelFile: modelFile, "web/text/en.json": "web/text/en.json", dashboardPage: "replay.html"} {
 		want, err := fs.ReadFile(files, from)
 		if err != nil {
 			t.Fatal(err)
@@ -225,7 +242,7 @@ func TestOneFile_HoldsEverything(t *testing.T) {
 	for _, m := range parts.Modules {
 		order = append(order, m[0])
 	}
-	if got := strings.Join(order, " "); got != "a.js b.js model.js" || parts.Start != "model.js" || len(parts.Files) != 2 || parts.Files[0][0] != "web/later.css" {
+	if got := strings.Join(order, " "); got != "web/a.js web/b.js web/model.js" || parts.Start != "web/model.js" || len(parts.Files) != 2 || parts.Files[0][0] != "web/later.css" {
 		t.Errorf("modules %s, start %s, files %v", got, parts.Start, parts.Files)
 	}
 	for _, s := range []string{`data-path="built/model.wasm.gz"`, `data-path="built/lab.wasm.gz"`, "<style>p{color:red}</style>", "data:image/svg+xml;base64,"} {
@@ -242,11 +259,11 @@ func TestOneFile_HoldsEverything(t *testing.T) {
 // one such mistake at a time.
 func TestOneFile_Refuses(t *testing.T) {
 	for _, c := range []struct{ name, file, text, want string }{
-		{"a circle", "web/a.js", `import "./b.js";`, "circle: model.js, b.js, a.js, b.js"},
+		{"a circle", "web/a.js", `import "./b.js";`, "circle: web/model.js, web/b.js, web/a.js, web/b.js"},
 		{"a loose import", "web/a.js", "import(`./${b}.js`)", "a.js imports by"},
 		{"no such module", "web/a.js", `import "./none.js";`, "web/none.js"},
-		{"two scripts", "web/model.html", strings.Repeat(`<script type="module" src="web/a.js"></script>`, 2), "2 scripts"},
-		{"another tag", "web/model.html", `<img src="web/icon.svg"><script type="module" src="web/a.js"></script></body>`, "web/icon.svg"},
+		{"two scripts", modelPage, strings.Repeat(`<script type="module" src="web/a.js"></script>`, 2), "2 scripts"},
+		{"another tag", modelPage, `<img src="web/icon.svg"><script type="module" src="web/a.js"></script></body>`, "web/icon.svg"},
 	} {
 		files := small()
 		files[c.file] = &fstest.MapFile{Data: []byte(c.text)}
@@ -263,25 +280,26 @@ const firstMax = 120_000
 // Goal: the page stays small. Method: pack every file that a visitor of /model loads
 // at first.
 func TestPage_WithinItsSize(t *testing.T) {
-	html, err := fs.ReadFile(content, "web/model.html")
+	files := sources(t)
+	html, err := fs.ReadFile(files, modelPage)
 	if err != nil {
 		t.Fatal(err)
 	}
-	names := []string{"web/model.html", "web/loading.js", "web/icon.svg", "web/text/ru.json"}
+	names := []string{modelPage, "built/model/loading.js", "web/shared/icon.svg", "web/shared/text/ru.json"}
 	for _, m := range styleTag.FindAllSubmatch(html, -1) {
 		names = append(names, string(m[1]))
 	}
-	atOnce := regexp.MustCompile(`\b(?:from|import)\s*"\./([^"]+)"`)
-	modules, err := modulesFrom(content, "model.js", atOnce)
+	atOnce := regexp.MustCompile(`\b(?:from|import)\s*"(\.\.?/[^"]+)"`)
+	modules, err := modulesFrom(files, "built/model/model.js", atOnce)
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, m := range modules {
-		names = append(names, "web/"+m[0])
+		names = append(names, m[0])
 	}
 	total := 0
 	for _, name := range names {
-		b, err := fs.ReadFile(content, name)
+		b, err := fs.ReadFile(files, name)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -297,18 +315,7 @@ func TestPage_WithinItsSize(t *testing.T) {
 // with the real ones, and with a stand-in for a model that is not built.
 func TestPage_RealFilesFit(t *testing.T) {
 	testenv.Long(t)
-	files := fstest.MapFS{modelFile: &fstest.MapFile{Data: pack([]byte("\x00asm"))}}
-	err := fs.WalkDir(content, "web", func(name string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() {
-			return err
-		}
-		b, err := fs.ReadFile(content, name)
-		files[name] = &fstest.MapFile{Data: b}
-		return err
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	files := sources(t)
 	if _, err := oneFile(files); err != nil {
 		t.Error(err)
 	}

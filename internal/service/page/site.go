@@ -39,9 +39,9 @@ func site(files fs.FS, dir string) error {
 		}
 		to := name
 		switch name {
-		case "web/model.html":
+		case modelPage:
 			to = "index.html"
-		case "web/live.html":
+		case dashboardPage:
 			to = "replay.html" // without a server it opens recordings
 		}
 		b, err := fs.ReadFile(files, name)
@@ -63,13 +63,13 @@ func OneFile() ([]byte, error) { return oneFile(content) }
 
 // What of a page leads outside of it, in the forms that oneFile knows.
 var (
-	styleTag  = regexp.MustCompile(`<link rel="stylesheet" href="(web/[^"]+\.css)">`)
-	iconTag   = regexp.MustCompile(`<link rel="icon" href="(web/[^"]+\.svg)">`)
-	scriptTag = regexp.MustCompile(`<script src="(web/[^"]+\.js)"></script>`)
-	moduleTag = regexp.MustCompile(`<script type="module" src="web/([^"]+\.js)"></script>`)
+	styleTag  = regexp.MustCompile(`<link rel="stylesheet" href="((?:web|built)/[^"]+\.css)">`)
+	iconTag   = regexp.MustCompile(`<link rel="icon" href="((?:web|built)/[^"]+\.svg)">`)
+	scriptTag = regexp.MustCompile(`<script src="((?:web|built)/[^"]+\.js)"></script>`)
+	moduleTag = regexp.MustCompile(`<script type="module" src="((?:web|built)/[^"]+\.js)"></script>`)
 	outside   = regexp.MustCompile(`(?i)(?:src|href)="?(?:web|built)/[^"> ]*`)
-	imported  = regexp.MustCompile(`\b(?:from\s*|import\s*|import\()"\./([^"]+)"`) // or when it is asked for
-	comment   = regexp.MustCompile(`(?s)/\*.*?\*/`)                                // types are imported in them
+	imported  = regexp.MustCompile(`\b(?:from\s*|import\s*|import\()"(\.\.?/[^"]+)"`) // or when it is asked for
+	comment   = regexp.MustCompile(`(?s)/\*.*?\*/`)                                   // types are imported in them
 	loose     = regexp.MustCompile("\\bimport\\([^\"]|\\b(?:import|export)\\b[^\"'`;]*\\bfrom\\s*['`]|\\bimport\\s*['`]")
 )
 
@@ -77,7 +77,7 @@ func oneFile(files fs.FS) ([]byte, error) {
 	if !built(files) {
 		return nil, ErrNotBuilt
 	}
-	html, err := fs.ReadFile(files, "web/model.html")
+	html, err := fs.ReadFile(files, modelPage)
 	if err != nil {
 		return nil, err
 	}
@@ -132,12 +132,8 @@ func replaceFile(page string, tag *regexp.Regexp, files fs.FS, make func([]byte)
 // linkedStyles are the style sheets that some page names; the others are added
 // when they are asked for.
 func linkedStyles(files fs.FS) (map[string]bool, error) {
-	pages, err := fs.Glob(files, "web/*.html")
-	if err != nil {
-		return nil, err
-	}
 	linked := map[string]bool{}
-	for _, name := range pages {
+	for _, name := range []string{dashboardPage, modelPage} {
 		b, err := fs.ReadFile(files, name)
 		if err != nil {
 			return nil, err
@@ -157,7 +153,7 @@ func allParts(files fs.FS, start string, linked map[string]bool) (string, error)
 		return "", err
 	}
 	var parts struct {
-		Modules [][2]string `json:"modules"` // name and text, each after those that it imports
+		Modules [][2]string `json:"modules"` // path and text, each after those that it imports
 		Files   [][2]string `json:"files"`   // path and text
 		Start   string      `json:"start"`
 	}
@@ -208,7 +204,7 @@ func modulesFrom(files fs.FS, start string, form *regexp.Regexp) ([][2]string, e
 		if done[name] {
 			return nil
 		}
-		b, err := fs.ReadFile(files, "web/"+name)
+		b, err := fs.ReadFile(files, name)
 		if err != nil {
 			return err
 		}
@@ -218,7 +214,7 @@ func modulesFrom(files fs.FS, start string, form *regexp.Regexp) ([][2]string, e
 		}
 		above = append(above, name)
 		for _, m := range form.FindAllSubmatch(code, -1) {
-			if err := visit(string(m[1])); err != nil {
+			if err := visit(path.Join(path.Dir(name), string(m[1]))); err != nil {
 				return err
 			}
 		}

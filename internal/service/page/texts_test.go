@@ -11,9 +11,9 @@ import (
 )
 
 // texts reads a file of texts.
-func texts(t *testing.T, name string) map[string]string {
+func texts(t *testing.T, files fs.FS, name string) map[string]string {
 	t.Helper()
-	b, err := fs.ReadFile(content, name)
+	b, err := fs.ReadFile(files, name)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,8 +27,9 @@ func texts(t *testing.T, name string) map[string]string {
 // Goal: whatever is said in one language is said in the other, with the same
 // parameters. Method: compare the files of texts by pairs.
 func TestTexts_BothLanguagesSayTheSame(t *testing.T) {
-	names, err := fs.Glob(content, "web/text/*en.json")
-	if err != nil || len(names) < 2 {
+	files := sources(t)
+	names, err := fs.Glob(files, "*/*/text/*en.json")
+	if err != nil || len(names) < 5 {
 		t.Fatalf("found only the files %q (%v)", names, err)
 	}
 	params := regexp.MustCompile(`\{(\w+)`)
@@ -41,7 +42,7 @@ func TestTexts_BothLanguagesSayTheSame(t *testing.T) {
 		return slices.Compact(all)
 	}
 	for _, name := range names {
-		en, ru := texts(t, name), texts(t, strings.TrimSuffix(name, "en.json")+"ru.json")
+		en, ru := texts(t, files, name), texts(t, files, strings.TrimSuffix(name, "en.json")+"ru.json")
 		for _, key := range slices.Sorted(maps.Keys(en)) {
 			switch other, ok := ru[key]; {
 			case !ok:
@@ -62,11 +63,11 @@ func TestTexts_BothLanguagesSayTheSame(t *testing.T) {
 // that nobody says. Method: look for the keys in its files; those that are put
 // together begin as one of a list.
 func TestTexts_OfTheDashboardAreUsed(t *testing.T) {
-	said := texts(t, "web/text/live.en.json")
+	said := texts(t, content, "web/shared/text/live.en.json")
 	var code strings.Builder
-	for _, name := range []string{"live.html", "live.js", "health.js", "console.js", "masters.js",
-		"notices.js", "times.js", "tree.js", "matrix.js", "faults.js", "recording.js"} {
-		b, err := fs.ReadFile(content, "web/"+name)
+	names, _ := fs.Glob(content, "web/dashboard/*") // only a bad pattern fails
+	for _, name := range append(names, "web/shared/recording.js") {
+		b, err := fs.ReadFile(content, name)
 		if err != nil {
 			t.Fatal(err)
 		}

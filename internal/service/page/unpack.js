@@ -12,7 +12,8 @@
   // A module comes after those that it imports; it is given their addresses.
   const urls = {};
   for (const [name, text] of modules) {
-    const linked = text.replace(/\b(from\s*|import\s*|import\()"\.\/([^"]+)"/g, (_, verb, other) => verb + JSON.stringify(urls[other]));
+    const address = other => JSON.stringify(urls[new URL(other, "file:///" + name).pathname.slice(1)]);
+    const linked = text.replace(/\b(from\s*|import\s*|import\()"(\.\.?\/[^"]+)"/g, (_, verb, other) => verb + address(other));
     urls[name] = URL.createObjectURL(new Blob([linked], { type: "text/javascript" }));
   }
   await import(urls[start]);

@@ -13,7 +13,7 @@ import (
 // may be.
 const LinkSeeds = 10
 
-// linksTable is the data that the page draws; see internal/service/page/web/links.json.
+// linksTable is the data that the page draws; see internal/sim/model/web/links.json.
 type linksTable struct {
 	Seeds  int               `json:"seeds"`
 	Nodes  int               `json:"nodes"`

@@ -74,8 +74,8 @@ func TestLinksLab_PageShowsWhatIsMeasured(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want, err := os.ReadFile("../../service/page/web/links.json")
+	want, err := os.ReadFile("../model/web/links.json")
 	if err != nil || !bytes.Equal(got, want) {
-		t.Errorf("internal/service/page/web/links.json is not what is measured (%v); if this is right: make links ARGS='--json internal/service/page/web/links.json'\n%s", err, got)
+		t.Errorf("internal/sim/model/web/links.json is not what is measured (%v); if this is right: make links ARGS='--json internal/sim/model/web/links.json'\n%s", err, got)
 	}
 }

@@ -14,7 +14,7 @@
 // A run is a scene, a seed and timed commands in the language of the stories. Tests check that it gives the same hash
 // natively, under wazero and in Chromium.
 //
-// Going back restores an image of the WebAssembly memory and replays from there (internal/service/page/web/run.js), so
+// Going back restores an image of the WebAssembly memory and replays from there (internal/sim/model/web/run.js), so
 // the simulator needs no copying code.
 //
 // Raft's rules can be disabled only in a separate build, with the tag lab. Servers contain no such switch.
@@ -24,8 +24,8 @@
 // The WebAssembly is a wasip1 module with a fake clock and no randomness, so the same file runs in go test. It is
 // compressed with gzip, which a page can unpack without help from its host.
 //
-// Recordings and side-by-side scenes reuse the player (internal/service/page/web/replay.js,
-// internal/service/page/web/multiples.js). Searches run in slices on the main thread, since a local HTML file cannot
+// Recordings and side-by-side scenes reuse the player (internal/sim/model/web/replay.js,
+// internal/sim/model/web/multiples.js). Searches run in slices on the main thread, since a local HTML file cannot
 // start workers in every browser.
 //
 // Jobs in scenes imitate Lead (jobs.go), because the real one needs goroutines. When you change the rules of Lead,

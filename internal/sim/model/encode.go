@@ -9,7 +9,7 @@ import (
 )
 
 // The page is told everything in words of 32 bits, the least significant byte
-// first; internal/service/page/web/core.js reads them and has the same order of fields.
+// first; internal/sim/model/web/core.js reads them and has the same order of fields.
 //
 //	time     two words, in nanoseconds, signed; a Duration as well
 //	text     its length in bytes, UTF-8, zeros up to the next word
@@ -95,7 +95,7 @@ func bit(v bool) byte {
 }
 
 // AppendState appends a picture of the whole at this moment to b: the State of
-// internal/service/page/web/types.js.
+// internal/service/page/web/shared/types.js.
 func (s *Session) AppendState(b []byte) []byte {
 	x, w := &scribe{b}, s.world
 	x.word(wireVersion)
@@ -376,7 +376,7 @@ func brief(value string) string {
 }
 
 // AppendHappenings appends what happened since it was asked last to b: a list of
-// the Happenings of internal/service/page/web/types.js.
+// the Happenings of internal/service/page/web/shared/types.js.
 func (s *Session) AppendHappenings(b []byte) []byte {
 	x := &scribe{b}
 	x.word(wireVersion)

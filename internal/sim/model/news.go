@@ -10,7 +10,7 @@ import (
 	"veche/raft"
 )
 
-// what says what a happening is, in the order of internal/service/page/web/core.js.
+// what says what a happening is, in the order of internal/sim/model/web/core.js.
 type what uint32
 
 const (
@@ -24,7 +24,7 @@ const (
 	wasFault
 )
 
-// happening is one thing that is worth a line; see internal/service/page/web/types.js.
+// happening is one thing that is worth a line; see internal/service/page/web/shared/types.js.
 type happening struct {
 	n        uint32
 	at       raft.Time

@@ -6,7 +6,7 @@ import (
 )
 
 // Scene is something that happens to a cluster, told in beats. Its words, in
-// each language, are in internal/service/page/web/scenes, by the ids that stand here.
+// each language, are in internal/sim/model/web/scenes, by the ids that stand here.
 type Scene struct {
 	ID       string   // "two-masters": its name in links, and in its texts
 	Of       string   // the scene that it varies, by ID; empty: it stands for itself

@@ -356,9 +356,9 @@ func BenchmarkFrame(b *testing.B) {
 }
 
 // Goal: the page has the same words in the same places. Method: the tables of
-// internal/service/page/web/core.js, and package raft.
+// internal/sim/model/web/core.js, and package raft.
 func TestEncode_WordsAsThePageReadsThem(t *testing.T) {
-	page, err := os.ReadFile("../../service/page/web/core.js")
+	page, err := os.ReadFile("web/core.js")
 	if err != nil {
 		t.Fatal(err)
 	}

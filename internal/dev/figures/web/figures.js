@@ -1,12 +1,12 @@
 // Sets the page's elements up as figures that stand alone.
 
-import "/web/figure4.js";
-import { stripes } from "/web/figure5.js";
-import { Core } from "/web/core.js";
-import { module } from "/web/files.js";
-import { Past, ages } from "/web/history.js";
-import { hue, ink, make, wide, write } from "/web/look.js";
-import * as words from "/web/words.js";
+import "/web/shared/figure4.js";
+import { stripes } from "/web/shared/figure5.js";
+import { Core } from "/built/model/core.js";
+import { module } from "/web/shared/files.js";
+import { Past, ages } from "/web/shared/history.js";
+import { hue, ink, make, wide, write } from "/web/shared/look.js";
+import * as words from "/web/shared/words.js";
 
 /** Plays the paper's example: an election, another, one that nobody wins, and the next. */
 async function example() {

@@ -3,9 +3,12 @@
 package main
 
 import (
+	"os"
 	"strings"
 	"testing"
+	"testing/fstest"
 
+	"veche/internal/dev/testenv"
 	"veche/internal/sim"
 	"veche/internal/sim/model"
 	"veche/internal/sim/model/scenes"
@@ -89,6 +92,22 @@ func TestBuild_EveryScene(t *testing.T) {
 	}
 	if played < want {
 		t.Errorf("only %d scenes were played", played)
+	}
+}
+
+// Goal: the copy of the page follows its source. Method: change, remove and add a file between two copies.
+func TestCopyPage_FollowsItsSource(t *testing.T) {
+	out, old, changed := t.TempDir(), &fstest.MapFile{Data: []byte("old")}, &fstest.MapFile{Data: []byte("new")}
+	testenv.Check(t, copyPage(out, fstest.MapFS{"a.js": old, "text/gone.json": old, ".hidden": old}))
+	testenv.Check(t, copyPage(out, fstest.MapFS{"a.js": changed, "scenes/added.json": changed}))
+	var got string
+	testenv.Check(t, eachFile(os.DirFS(out), func(name string) error {
+		b, err := os.ReadFile(out + "/" + name)
+		got += name + "=" + string(b) + " "
+		return err
+	}))
+	if got != "a.js=new scenes/added.json=new " {
+		t.Errorf("the copy has %s", got)
 	}
 }
 

@@ -19,7 +19,11 @@ func main() {
 	out := flag.String("o", filepath.Join("internal", "service", "page", "built"), "the folder for what is made")
 	pkg := flag.String("package", "./internal/sim/model/wasm", "what to compile")
 	flag.Parse()
-	if err := run(*out, *pkg, os.Stdout); err != nil {
+	err := copyPage(filepath.Join(*out, "model"), os.DirFS(filepath.Join("internal", "sim", "model", "web")))
+	if err == nil {
+		err = run(*out, *pkg, os.Stdout)
+	}
+	if err != nil {
 		fmt.Fprintf(os.Stderr, "internal/sim/model/build: %v\n", err)
 		os.Exit(1)
 	}

@@ -104,7 +104,7 @@ type image struct {
 	globals []uint64
 }
 
-// image copies it, as internal/service/page/web/core.js does.
+// image copies it, as internal/sim/model/web/core.js does.
 func (b *browser) image() (i image) {
 	b.t.Helper()
 	m := b.module.Memory()

@@ -4,7 +4,7 @@ import "veche/internal/sim"
 
 // lab are scenes in which a rule of Raft is left out, and a promise of Figure 3
 // breaks by it. Rules that are not here are left out in variants of other scenes:
-// internal/service/page/web/rules.json says in which.
+// internal/sim/model/web/rules.json says in which.
 var lab = []plot{
 	// A candidate does not raise its term, and wins one that had a leader. Heartbeats are
 	// lost, or they would name an heir, which would stand before S2.

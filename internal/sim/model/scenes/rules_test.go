@@ -11,7 +11,7 @@ import (
 	"veche/internal/sim/model"
 )
 
-// pageRule is a line of internal/service/page/web/rules.json.
+// pageRule is a line of internal/sim/model/web/rules.json.
 type pageRule struct {
 	Name    string   `json:"name"`
 	Breaks  []string `json:"breaks"`
@@ -22,7 +22,7 @@ type pageRule struct {
 // fromPage reads a JSON file of the page.
 func fromPage(t *testing.T, name string, to any) {
 	t.Helper()
-	text, err := os.ReadFile("../../../service/page/web/" + name)
+	text, err := os.ReadFile("../web/" + name)
 	if err == nil {
 		err = json.Unmarshal(text, to)
 	}
@@ -53,7 +53,7 @@ func TestRules_PageHasThemAsTheCoreHas(t *testing.T) {
 	for k, r := range sim.Rules {
 		p := shown[k]
 		if p.Name != r.Name || !slices.Equal(p.Breaks, r.Breaks) || !slices.Equal(p.Follows, r.Follows) {
-			t.Errorf("internal/service/page/web/rules.json has %v; the core has %v", p, r)
+			t.Errorf("internal/sim/model/web/rules.json has %v; the core has %v", p, r)
 		}
 		if s := sceneOf(p.Scene); !slices.Equal(s.Without, []string{r.Name}) {
 			t.Errorf("%s is to be shown by the scene %q, which leaves out %q", r.Name, p.Scene, s.Without)

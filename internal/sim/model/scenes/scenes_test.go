@@ -29,7 +29,7 @@ type words struct {
 	Spread string `json:"spread"`
 }
 
-const textDir = "../../../service/page/web/scenes"
+const textDir = "../web/scenes"
 
 var languages = []string{"en", "ru"}
 

@@ -1,7 +1,7 @@
 //go:build wasip1
 
 // Command wasm is the model as a browser loads it: a library without a main
-// loop, whose exported functions internal/service/page/web/core.js calls. Nothing blocks, and
+// loop, whose exported functions internal/sim/model/web/core.js calls. Nothing blocks, and
 // between two calls all of the state is in the linear memory.
 //
 // What it must never do: ask the host for anything but memory.

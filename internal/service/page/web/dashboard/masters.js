@@ -1,0 +1,92 @@
+// The masters of the applications' elections on the dashboard: who rules, since when,
+// and why that changed. Names and values are users' text, and never become markup.
+
+import { $, cell, el } from "../shared/dom.js";
+import { dated } from "../shared/times.js";
+import { has, lang, t } from "../shared/words.js";
+
+/** A lock or an election; older recordings have no value, token and next.
+ * @typedef {{name: string, lease: string, waiting: number, value?: string, token?: string, next?: string[],
+ *   master?: boolean, since_ms?: number}} Queue */
+
+/**
+ * Shows what clients hold by their leases.
+ * @param {{leases?: number, queues?: Queue[], queues_cut?: boolean}|undefined} look of the best informed member
+ * @param {boolean} led whether the cluster serves, and that look is current
+ */
+export function showMasters(look, led) {
+  const known = look?.queues ?? [],
+    wanted = $("filter").value.trim().toLowerCase(),
+    all = known.filter((q) =>
+      [q.name, q.value, ...(q.next ?? [])].some((x) => x?.toLowerCase().includes(wanted)),
+    ),
+    body = $("queues");
+  $("p-leases").hidden = look?.leases === undefined; // older recordings have none
+  if (look?.leases === undefined) return;
+  body.classList.toggle("stale", !led);
+  $("filter").hidden = known.length < 2 && !wanted;
+  $("queues-note").textContent = [
+    !known.length ? t("live.leases.none") : !all.length ? t("live.leases.unmatched") : "",
+    look.queues_cut && wanted ? t("live.leases.oldest", { n: known.length }) : "",
+    known.length && !led ? t("live.leases.stale") : "",
+  ]
+    .join(" ")
+    .trim();
+  $("leased").textContent =
+    t("live.leases.n", { n: look.leases }) + (look.queues_cut ? " " + t("live.leases.cut") : "");
+  while (body.childElementCount > all.length) body.lastElementChild.remove();
+  while (body.childElementCount < all.length)
+    body.append(
+      el("tr", {}, ...["", "", "", "n", "", "n", ""].map((className) => el("td", { className }))),
+    );
+  all.forEach((q, i) => {
+    const row = body.children[i],
+      since = q.since_ms ? dated(new Date(q.since_ms)) : "";
+    row.classList.toggle("rules", led && !!q.master);
+    [q.name, q.value ?? "", since, q.token ?? "", q.lease, q.waiting, successors(q)].forEach(
+      (x, k) => cell(row, k, x),
+    );
+  });
+}
+
+/** The values of those that wait, oldest first; the keys of a lock have none. @param {Queue} q */
+function successors(q) {
+  const shown = (q.next ?? []).slice(0, q.waiting).map((value) => value || "–");
+  return (shown.length && q.waiting > shown.length ? [...shown, "…"] : shown).join(", ");
+}
+
+/** The beginning of a term, which has a token; the end of one, which has a reason; or both.
+ * @typedef {{at_ms: number, election: string, to: string, token?: string,
+ *   from: string, reason?: string, detail?: string, unplanned?: boolean}} Change */
+
+/** Lists the last changes of master. @param {Change[]} all the newest first */
+export function showMasterChanges(all) {
+  const list = $("changes"),
+    key = lang + JSON.stringify(all);
+  if (list.dataset.key === key) return;
+  list.dataset.key = key;
+  $("master-history").hidden = !all.length;
+  list.replaceChildren(
+    ...all.map((c) =>
+      el(
+        "li",
+        { className: c.unplanned ? "bad" : "" },
+        el("time", {}, dated(new Date(c.at_ms))),
+        el("p", {}, el("b", {}, outcome(c)), c.reason ? " " + cause(c) : ""),
+      ),
+    ),
+  );
+}
+
+/** @param {Change} c */
+const outcome = (c) =>
+  c.token
+    ? t("live.change.began", { election: c.election, name: c.to || "–", token: c.token })
+    : t("live.change.vacant", { election: c.election });
+
+/** A later release may have more reasons. @param {Change} c */
+function cause(c) {
+  const kind = has("live.ended." + c.reason) ? t("live.ended." + c.reason) : String(c.reason);
+  const why = c.detail ? `${kind} (${c.detail})` : kind;
+  return t("live.change.ended", { name: c.from || "–", why });
+}
