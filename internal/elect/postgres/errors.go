@@ -3,6 +3,7 @@ package postgres
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"slices"
@@ -105,18 +106,24 @@ func (c *Client) explain(err error) error {
 	text := strings.Join(slices.Compact(lines), "; ")
 	table := c.table
 	_, unverified := errors.AsType[*tls.CertificateVerificationError](err)
+	_, misnamed := errors.AsType[x509.HostnameError](err)
 	function := slices.IndexFunc(functions, func(f string) bool {
 		name, _, _ := strings.Cut(f, "(")
 		return strings.Contains(text, " "+name)
 	})
 	as := func(cause string) error { return fmt.Errorf("%s: %s: %s", c.db, cause, text) }
 	switch {
+	case misnamed && c.db.sslVerifies:
+		return fmt.Errorf("%w. With this kind of URL, ssl=true verifies the server's name. Connect by a name that its "+
+			"certificate has, or add sslmode=verify-ca to verify only the authority in sslrootcert, or sslmode=require to "+
+			"accept any certificate", as("the server is not trusted"))
 	case unverified && c.db.sslVerifies:
 		return fmt.Errorf("%w. With this kind of URL, ssl=true verifies the server's certificate. Name the file of its "+
 			"authority in sslrootcert, or add sslmode=require to accept any certificate", as("the server is not trusted"))
 	case hasCode(err, invalidPassword) && c.db.hasUnevenPassword():
-		return Refusal{fmt.Errorf("%w. If psql takes this password, the cause is a character such as № or ², which psql "+
-			"replaces and Veche does not. Write what it stands for, such as No or 2, or choose a password in ASCII",
+		return Refusal{fmt.Errorf("%w. The password has a character such as № or ², which PostgreSQL and psql replace, "+
+			"and Veche does not. In Veche's URL, write No or 2 in its place, which leaves the role's password as it is. "+
+			"Or choose a password in ASCII",
 			as("the server refuses the user or the password"))}
 	case hasCode(err, invalidPassword, invalidAuthorization):
 		return Refusal{as("the server refuses the user or the password")}

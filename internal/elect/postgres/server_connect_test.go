@@ -75,6 +75,7 @@ func TestConnect_WithTLS(t *testing.T) {
 	testenv.Check(t, s.Restart())
 	open(t, s.URL()+"?ssl=true&ssl_min_protocol_version=TLSv1.3").mustRefuse("protocol version")
 	byName, ecto := at("localhost:"+s.Port), strings.Replace(s.URL(), "postgres", "ecto", 1)+"?ssl=true"
+	ectoByName := strings.Replace(byName, "postgres", "ecto", 1) + "?ssl=true&sslrootcert=" + ours.File
 	for _, x := range []struct{ name, url, encrypted, refusal string }{
 		{"default", s.URL(), "t", ""},
 		{"ssl", s.URL() + "?ssl=true", "t", ""},
@@ -88,6 +89,8 @@ func TestConnect_WithTLS(t *testing.T) {
 		{"Ecto", ecto, "", "in sslrootcert, or add sslmode=require"},
 		{"Ecto, any certificate", ecto + "&sslmode=require", "t", ""},
 		{"Ecto, own authority", ecto + "&sslrootcert=" + ours.File, "t", ""},
+		{"Ecto, other name", ectoByName, "", "add sslmode=verify-ca"},
+		{"Ecto, any name", ectoByName + "&sslmode=verify-ca", "t", ""},
 		{"only an authority", s.URL() + "?sslrootcert=" + other.File, "", "unknown authority"},
 		{"other name", byName + "?sslmode=verify-full&sslrootcert=" + ours.File, "", "localhost"},
 		{"other authority", s.URL() + "?ssl=true&sslmode=verify-ca&sslrootcert=" + other.File, "", "unknown authority"},
@@ -149,7 +152,7 @@ func TestConnect_NamesTheCause(t *testing.T) {
 func TestConnect_ExplainsAnUnevenPassword(t *testing.T) {
 	s := newServer(t)
 	s.sql("create role odd login in role app password 'дом№5²'")
-	open(t, s.URLOf("odd", "дом№5²", "app")).mustRefuse("refuses the user or the password", "such as No or 2")
+	open(t, s.URLOf("odd", "дом№5²", "app")).mustRefuse("refuses the user or the password", "write No or 2")
 	open(t, s.URLOf("odd", "домNo52", "app")).mustConnect()
 	if err := open(t, s.URLOf("odd", "дом", "app")).refusal("refuses"); strings.Contains(err.Error(), "psql") {
 		t.Errorf("a wrong password gets %q", err)

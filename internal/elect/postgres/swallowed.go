@@ -21,6 +21,9 @@ var (
 	serverNames = []string{"port", "dbname", "database", "service", "options"}
 )
 
+// spellings has the names among those that folding changes.
+var spellings = map[string]string{"currentschema": "currentSchema", "searchpath": "search_path"}
+
 const separators = "a URL has one ?, and & between its parameters, and keywords have spaces between them"
 
 // moveAdvice is for a team whose candidates have run with such a URL. Mending it in a rolling deploy would give the old
@@ -67,11 +70,8 @@ func checkSwallowed(name, pair string) error {
 
 // checkSpelling returns an error if a parameter that has no effect was meant to choose the table.
 func checkSpelling(name string) error {
-	switch name = fold(name); {
-	case slices.Contains(schemaNames, name):
-		name = "schema"
-	case !slices.Contains(serverNames, name):
+	if name = fold(name); !slices.Contains(schemaNames, name) && !slices.Contains(serverNames, name) {
 		return nil
 	}
-	return fmt.Errorf("the parameter %s must be spelled exactly so. %s", name, moveAdvice)
+	return fmt.Errorf("a parameter must be spelled %s. %s", cmp.Or(spellings[name], name), moveAdvice)
 }

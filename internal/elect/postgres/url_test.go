@@ -218,13 +218,13 @@ func TestParse_SwallowsNoSetting(t *testing.T) {
 			keywords + "connect_timeout=9?schema=s", keywords + "connect_timeout=9&schema=s",
 			keywords + "application_name= schema=s", keywords + "dbname=app?schema=s",
 		},
-		"options= has become": {url + "a=1?options=-csearch_path%3Ds"},
-		"host= has become":    {url + "a=1?host=/run/pg"},
-		"port= has become":    {keywords + "connect_timeout= port=6432"},
-		"parameter schema must be spelled": {
-			url + "Schema=s", url + "current_schema=s", url + "searchPath=s", url + "schema =s", keywords + "SCHEMA=s",
-		},
-		"parameter dbname must be spelled": {url + "dbName=other"},
+		"options= has become":    {url + "a=1?options=-csearch_path%3Ds"},
+		"host= has become":       {url + "a=1?host=/run/pg"},
+		"port= has become":       {keywords + "connect_timeout= port=6432"},
+		"spelled schema.":        {url + "Schema=s", url + "schema =s", keywords + "SCHEMA=s"},
+		"spelled currentSchema.": {url + "currentschema=s", url + "current_schema=s"},
+		"spelled search_path.":   {url + "searchPath=s"},
+		"spelled dbname.":        {url + "dbName=other"},
 	} {
 		for _, text := range texts {
 			_, err := Parse(text)
