@@ -444,7 +444,7 @@ func (e *electCall) checkVoter(fs *pflag.FlagSet) (err error) {
 	for name, value := range given {
 		err = errors.Join(err, e.settings.Set(name, value))
 	}
-	if err := cmp.Or(err, e.voter.Load(e.settings, removedVariable)); err != nil {
+	if err := cmp.Or(err, e.voter.Load(e.settings, e.removedVariable)); err != nil {
 		return err
 	}
 	e.voter.Found = e.peers != "" && !strings.Contains(strings.Trim(e.peers, ", "), ",")

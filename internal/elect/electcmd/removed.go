@@ -2,7 +2,6 @@ package electcmd
 
 import (
 	"cmp"
-	"os"
 
 	"github.com/spf13/pflag"
 
@@ -39,9 +38,10 @@ func (e *electCall) checkRemoved(fs *pflag.FlagSet) error {
 
 // removedVariable looks up the one variable of veche serve that a voter must refuse. The others are left to the
 // command, which may be a server itself.
-func removedVariable(name string) (string, bool) {
+func (e *electCall) removedVariable(name string) (string, bool) {
 	if name != "VECHE_RENEWALS_IN_LOG" {
 		return "", false
 	}
-	return os.LookupEnv(name)
+	value := e.getenv(name)
+	return value, value != ""
 }
