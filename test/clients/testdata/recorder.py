@@ -1,23 +1,25 @@
-"""Makes each block of lead append its token, and then the word end, to a file in the directory LOCKS."""
+"""Makes each block of lead or lock append its token, and then the word end, to a file in the folder LOCKS."""
 
 import contextlib
 import os
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from typing import Any
 
 import veche
 
-lead = veche.Steward.lead
+
+def recording(call: Callable[..., Any]) -> Callable[..., Any]:
+    @contextlib.contextmanager
+    def recorded(steward: veche.Steward, name: str, **options: Any) -> Iterator[veche.Term]:
+        path = os.path.join(os.environ["LOCKS"], name)
+        with call(steward, name, **options) as term, open(path, "a") as file:
+            print(term.token, file=file, flush=True)
+            try:
+                yield term
+            finally:
+                print("end", file=file)
+
+    return recorded
 
 
-@contextlib.contextmanager
-def recorded(steward: veche.Steward, name: str, **options: Any) -> Iterator[veche.Term]:
-    with lead(steward, name, **options) as term, open(os.path.join(os.environ["LOCKS"], name), "a") as file:
-        print(term.token, file=file, flush=True)
-        try:
-            yield term
-        finally:
-            print("end", file=file)
-
-
-veche.Steward.lead = recorded
+veche.Steward.lead, veche.Steward.lock = recording(veche.Steward.lead), recording(veche.Steward.lock)
