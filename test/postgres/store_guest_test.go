@@ -108,7 +108,9 @@ func TestStore_ErasesWithinATerm(t *testing.T) {
 func TestStore_RefusesPutsBeyondTheLimit(t *testing.T) {
 	testenv.Long(t)
 	g := newStoreTeam(t)
-	app := g.add("app").Elect("--ttl=10m")
+	m := g.add("app")
+	m.Env = append(m.Env, "GOGC=100") // its memory is measured
+	app := m.Elect("--ttl=10m")
 	token, value := app.Win("job"), strings.Repeat("v", 1<<20)
 	holder, err := pgconn.Connect(t.Context(), g.url)
 	testenv.Check(t, err)
