@@ -14,6 +14,7 @@ import (
 
 	"veche/internal/dev/child"
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 )
 
 // application starts a steward below a shell, which is the application, and says hello.
@@ -58,6 +59,35 @@ func TestStdio_KillsAnOverdueApplication(t *testing.T) {
 	s.elect("job", "--", "true").MustExit(0)
 	history := s.start(s.veche, "elections", "job", "--history", "--endpoints", s.endpoints)
 	history.Out.Await("it was killed, since its job ran on after it or its steward was paused")
+}
+
+// Goal: the kill by an application's own timer is explained, although that is earlier than the steward's. Method: the
+// test is the timer of an application that freezes before it has read the first promise after a renewal.
+func TestStdio_ExplainsAnEarlyTimer(t *testing.T) {
+	const ttl = 4 * time.Second
+	t.Setenv("VECHE_ENDS_ITSELF", "timer")
+	s := loneShell(t, 1, testbed.Options{})
+	a := s.application(fmt.Sprint("--ttl=", ttl), "--kill-overdue")
+	a.Say("campaign job")
+	a.Out.Await("elected job 2")
+	var timer time.Time
+	renewed := testenv.Await(time.Minute, ttl/20, func() bool {
+		asked := time.Now()
+		a.Say("ask 1")
+		valid := must(time.ParseDuration(strings.Fields(a.Out.Await("valid 1"))[2] + "ms"))
+		next := asked.Add(valid * 8 / 7)
+		if !timer.IsZero() && next.Sub(timer) > ttl/16 {
+			return true
+		}
+		timer = next
+		return false
+	})
+	if !renewed {
+		t.Fatal("no promise has followed a renewal")
+	}
+	<-time.After(time.Until(timer))
+	_ = a.Process.Kill() // on a busy machine, the steward has been quicker
+	a.Log.Await("the application was killed", "election=job token=2", "was paused")
 }
 
 // Goal: an application whose timer ends it gets time to release many lost terms, but not for ever. Method: it

@@ -1,5 +1,7 @@
 package election
 
+import "cmp"
+
 // promised is the latest promise that has bound all terms.
 type promised struct {
 	at, sure, until Time    // when it was given, until when the lease was sure then, and its end
@@ -26,6 +28,7 @@ func (s *Steward) Ask(now Time) (ms int64) {
 	valid := promise / 10 * 9
 	for _, t := range terms {
 		if t != nil && !t.stopped {
+			t.boundBefore = cmp.Or(t.bound, now+promise)
 			t.bound = max(t.bound, now+promise)
 			s.postpone(now, t, now+valid-s.cfg.Grace)
 		}
@@ -40,4 +43,20 @@ func (s *Steward) Ask(now Time) (ms int64) {
 func (s *Steward) promise(now Time) Time {
 	left := min(max(0, s.lease.sure-now), localPromise)
 	return left - max(0, left-s.cfg.TTL/2)/36
+}
+
+// Killed precedes Died if SIGKILL has ended an application with EndsByTimer. Its timer can come before the end of a
+// promise, since it counts from the sending of the ask, and a frozen application reads no answer. So a job counts as
+// overdue if the promise before the latest one has about run out.
+func (s *Steward) Killed(now Time) {
+	for _, e := range s.entries.all() {
+		t := e.term
+		if t == nil || t.done || t.bound == 0 || now < t.boundBefore-s.cfg.AskEvery() {
+			continue
+		}
+		t.bound = min(t.bound, now)
+		if t.why == "" || (t.why == Closed && t.paused) { // its death has closed the pipe
+			t.ranOut, t.margin = Silent, 0
+		}
+	}
 }

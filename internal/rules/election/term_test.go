@@ -1,6 +1,9 @@
 package election
 
-import "testing"
+import (
+	"slices"
+	"testing"
+)
 
 // Goal: what the application says about an earlier term does not end the present one.
 func TestTerm_IgnoresTheEndOfAnEarlierOne(t *testing.T) {
@@ -40,5 +43,32 @@ func TestTerm_WorksUntilItIsDone(t *testing.T) {
 	s.Died()
 	if s.Step(100 * ms); !before || s.Working() || s.jobs != 0 {
 		t.Errorf("it has worked: %v, and then counts %d jobs", before, s.jobs)
+	}
+}
+
+// Goal: a kill is blamed on the application's timer only if that may be due. Method: the promise of the second ask
+// follows a renewal, so it ends 500 ms after the first. The pipe is closed just before the kill, or at once.
+func TestKilled_CountsAJobAsOverdueIfItsTimerWasDue(t *testing.T) {
+	for name, c := range map[string]struct {
+		closed, killed Time
+		overdue        bool
+		cause          Reason
+	}{
+		"killed by another":    {1600 * ms, 1600 * ms, false, Closed},
+		"has missed an answer": {2000 * ms, 2000 * ms, true, Silent},
+		"had closed before":    {600 * ms, 2000 * ms, true, Closed},
+	} {
+		s := elected(t, false)
+		s.Ask(450 * ms)
+		renewed(s, 500*ms)
+		s.Ask(550 * ms)
+		s.Step(c.closed)
+		s.Close()
+		s.Step(c.closed)
+		s.Killed(c.killed)
+		jobs := slices.Collect(s.Jobs(c.killed))
+		if cause := s.Cause("job", 5); len(jobs) != 1 || jobs[0].Overdue != c.overdue || cause != c.cause {
+			t.Errorf("%s: the jobs are %v, and the cause is %q", name, jobs, cause)
+		}
 	}
 }
