@@ -93,7 +93,7 @@ func (s *Steward) givesWay(now Time, e *entry) bool {
 	if e.key.asked == noGround || !e.leads() || s.cfg.Firm {
 		return false
 	}
-	if e.key.asked == byLoad && s.board == nil && !s.loads().uneven(s.lease.id, e.queue[1].Lease) {
+	if e.key.asked == byLoad && s.board == nil && !s.loads().uneven(share{s.sets[e.name], s.lease.id}, e.queue[1].Lease) {
 		return false
 	}
 	s.yields = slices.DeleteFunc(s.yields, func(y yield) bool { return now >= y.at+YieldsPeriod })

@@ -1,11 +1,29 @@
 package election
 
-// loads is how many spread elections each lease leads, among those in which a steward takes part.
+// loads is how many spread elections of each set a lease leads, among those in which a steward takes part.
 // The steward's own figure is thus exact, and no other is too high.
-type loads map[int64]int
+type loads map[share]int
 
-// uneven reports whether moving a term from one lease to another makes their loads more alike.
-func (l loads) uneven(from, to int64) bool { return l[from] >= l[to]+2 }
+// A share is the part of a set that one lease leads. The elections without a set have one together.
+type share struct {
+	set   string
+	lease int64
+}
+
+// Group makes an election one of a set, which is spread apart from all other elections. An empty set undoes that.
+func (s *Steward) Group(name, set string) {
+	if delete(s.sets, name); set != "" {
+		s.sets[name] = set
+	}
+}
+
+// shareOf returns the share of the candidate at a place in an entry's queue.
+func (s *Steward) shareOf(e *entry, place int) share {
+	return share{s.sets[e.name], e.queue[place].Lease}
+}
+
+// uneven reports whether moving a term of a share to another lease makes their loads more alike.
+func (l loads) uneven(from share, to int64) bool { return l[from] >= l[share{from.set, to}]+2 }
 
 // loads counts a term that is being given up for its successor.
 func (s *Steward) loads() loads {
@@ -14,11 +32,11 @@ func (s *Steward) loads() loads {
 		if !e.rank.Spread || len(e.queue) == 0 {
 			continue
 		}
-		leader := e.queue[0]
-		if own := leader.Lease == s.lease.id; len(e.queue) > 1 && ((own && !e.leads() && !e.waits()) || (!own && e.key.moving())) {
-			leader = e.queue[1]
+		leader := 0
+		if own := e.queue[0].Lease == s.lease.id; len(e.queue) > 1 && ((own && !e.leads() && !e.waits()) || (!own && e.key.moving())) {
+			leader = 1
 		}
-		l[leader.Lease]++
+		l[s.shareOf(e, leader)]++
 	}
 	return l
 }
@@ -76,10 +94,10 @@ func (s *Steward) stepSpread(now Time, spreads bool) {
 	for i := range all { // stewards begin at different entries, so that they seldom claim the same one
 		switch e := all[(uint64(i)+uint64(s.lease.id))%uint64(len(all))]; {
 		case e.key.ground != byLoad || !e.waits() || e.key.moving():
-		case !l.uneven(e.queue[0].Lease, s.lease.id):
+		case !l.uneven(s.shareOf(e, 0), s.lease.id):
 			e.key.pause, e.key.next = 0, 0
 		default:
-			if uneven = true; s.due(now, e.key.next) && (best == nil || l[e.queue[0].Lease] > l[best.queue[0].Lease]) {
+			if uneven = true; s.due(now, e.key.next) && (best == nil || l[s.shareOf(e, 0)] > l[s.shareOf(best, 0)]) {
 				best = e
 			}
 		}

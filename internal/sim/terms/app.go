@@ -60,7 +60,10 @@ func (a *app) connect() {
 func (a *app) campaign(name string) {
 	if a.wants[name] && !slices.ContainsFunc(a.jobs, func(j *job) bool { return j.Election == name && j.link != a.link }) {
 		rank := a.nextRank()
-		a.link.send(func(s *election.Steward) { _ = s.Compete(name, a.value, rank) }) // a repeat is refused
+		a.link.send(func(s *election.Steward) {
+			_ = s.Compete(name, a.value, rank) // a repeat is refused
+			s.Group(name, setOf(name))
+		})
 	}
 }
 

@@ -3,6 +3,7 @@ package terms
 import (
 	"slices"
 	"strconv"
+	"strings"
 
 	"veche/internal/rules/election"
 )
@@ -31,6 +32,19 @@ func numbered(n int) (names []string) {
 	return names
 }
 
+// inSets returns the names of the elections of some sets, in turn.
+func inSets(each int, sets ...string) (names []string) {
+	for _, name := range numbered(each) {
+		for _, set := range sets {
+			names = append(names, set+"."+name)
+		}
+	}
+	return names
+}
+
+// setOf returns the set of an election, or "".
+func setOf(name string) string { return name[:max(0, strings.IndexByte(name, '.'))] }
+
 // addMachine adds the applications of a machine: one for all elections, or on a board one for each. It returns their places.
 func (w *world) addMachine(p profile) (places []int) {
 	sets := [][]string{w.names}
@@ -53,6 +67,8 @@ func (w *world) drawRanks(onRaft bool) profile {
 	case kind == 1 && !onRaft:
 		w.names = numbered(4)
 		return profile{rank: spread, onBoard: true}
+	case !onRaft:
+		w.names = inSets(3, "s", "t")
 	}
 	return profile{rank: spread}
 }

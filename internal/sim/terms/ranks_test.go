@@ -132,6 +132,32 @@ func TestSpread_EvensOut(t *testing.T) {
 	}
 }
 
+// Goal: each set is spread by itself, also after a rolling deploy, although uneven sets could add up to even loads.
+func TestSpread_EvensOutEachSet(t *testing.T) {
+	stories(t, 4, 0, func(s story) {
+		s.names = inSets(8, "s", "t")
+		var places [][]int
+		for _, value := range []string{"a", "b", "c"} {
+			places = append(places, s.addMachine(profile{value: value, rank: spread}))
+			s.wait(3)
+		}
+		for _, machine := range places {
+			s.kill(machine, false)
+			s.revive(machine)
+			s.wait(5)
+			shares := map[string]int{}
+			for _, a := range s.apps {
+				for _, j := range a.jobs {
+					shares[a.value+setOf(j.Election)]++
+				}
+			}
+			if got := slices.Sorted(maps.Values(shares)); !slices.Equal(got, []int{2, 2, 3, 3, 3, 3}) {
+				s.t.Fatalf("the machines have the terms %v", shares)
+			}
+		}
+	})
+}
+
 // Goal: jobs that take ten TTLs to end keep their terms meanwhile, and no more of them move than must.
 func TestSpread_CountsSlowMoves(t *testing.T) {
 	stories(t, 3, 12, func(s story) {
