@@ -9,22 +9,24 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// Goal: ten times the keys of a set cost at most 15 times as much. The figures count only with VECHE_BENCH=1.
+// Goal: ten times the keys of a set cost at most 12 times as much. The figures count only with VECHE_BENCH=1.
 func TestErlang_SetCosts(t *testing.T) {
-	ebin, few := compileProbe(t, erlangApp), testenv.Pick(10, 300)
-	for _, kind := range []string{"nodes", "store", "global"} {
+	ebin, few := compileProbe(t, erlangApp), testenv.Pick(10, 10_000)
+	for kind, sizes := range map[string][]int{
+		"nodes": {few, 10 * few}, "store": {few, 10 * few, 100 * few}, "global": {few},
+	} {
 		var costs []map[string]int
-		for _, keys := range []int{few, 10 * few} {
+		for _, keys := range sizes {
 			t.Run(fmt.Sprint(kind, "/", keys), func(t *testing.T) {
 				costs = append(costs, timeSet(t, ebin, kind, keys))
-				t.Logf("milliseconds: %v", costs[len(costs)-1])
+				t.Logf("milliseconds, and bytes for each key: %v", costs[len(costs)-1])
 			})
 		}
-		if len(costs) < 2 || kind == "global" {
+		if len(costs) < 2 {
 			continue
 		}
 		for step, ms := range costs[1] {
-			if ms > 15*costs[0][step] {
+			if ms > 12*costs[0][step] {
 				testenv.TooSlow(t, "with %s, %s takes %d ms instead of %d ms", kind, step, ms, costs[0][step])
 			}
 		}
@@ -40,23 +42,29 @@ func timeSet(t *testing.T, ebin, kind string, keys int) map[string]int {
 	case "store":
 		setting = startStore(t).erlangSetting()
 	}
-	setting += ", {ttl, 30000}" // a busy machine ends no term
-	a, b, c := p.node("a", ebin, setting), p.node("b", ebin, setting), p.node("c", ebin, setting)
-	for _, n := range []*erlangShell{a, b, c} {
+	setting += ", {ttl, 200000}" // carries a million keys
+	var nodes []*erlangShell
+	for _, name := range []string{"a", "b", "c"} {
+		nodes = append(nodes, p.node(name, ebin, setting, fmt.Sprint("+P ", max(262144, 3*keys))))
+	}
+	for _, n := range nodes {
 		n.is(fmt.Sprintf(`Count = %d, [pong = net_adm:ping(N) || N <- [a@localhost, b@localhost, c@localhost]],
 			global:sync(), veche:trans(warm, fun() -> ok end, 60000)`, keys), "{ok,ok}")
 	}
+	a, b := nodes[0], nodes[1]
 	if kind == "global" {
 		add := a.number(`veche_costs:register(Count)`)
 		return map[string]int{"add": add, "hand over": b.number(`veche_costs:take_names(a@localhost, Count)`)}
 	}
 	awaitCandidates := func(count int) {
-		for key := 1; key <= keys; key += 9 {
-			c.until(fmt.Sprintf(`length(element(2, veche:members({idle, %d}))) =:= %d`, key, count))
-		}
+		b.until(fmt.Sprintf(`lists:usort([length(element(2, veche:members(veche_place:shard(idle, N))))
+			|| N <- veche_place:indexes()]) =:= [%d]`, count))
 	}
 	a.is(`veche_costs:run()`, "ok")
+	a.until(`veche_tenant:shards(idle) =:= 32`)
+	empty := a.number(`erlang:memory(total)`)
 	costs := map[string]int{"add": a.number(`veche_costs:add(Count)`)}
+	costs["bytes"] = max(1, (a.number(`erlang:memory(total)`)-empty)/keys)
 	b.is(`veche_costs:run()`, "ok")
 	awaitCandidates(2)
 	costs["hand over"] = b.number(`veche_costs:take_over(a@localhost, Count)`)

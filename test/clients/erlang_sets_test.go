@@ -4,11 +4,28 @@ package clients
 
 import (
 	"fmt"
+	"os"
+	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
+
+	"veche/internal/dev/pgserver"
+	"veche/internal/dev/testenv"
 )
 
-// Goal: sets behave with real stewards as the README says, with a service and with a store.
+// Goal: a set on one node behaves as the README says. Method: play the scenes of veche_set_scenes.erl.
+func TestErlang_SetScenes(t *testing.T) {
+	t.Parallel()
+	ebin := compileProbe(t, erlangApp)
+	for _, scene := range strings.Fields("pool table again broken idle once names") {
+		t.Run(scene, func(t *testing.T) {
+			newErlangProject(t).node("a", ebin, "{local, true}").is("veche_set_scenes:play("+scene+")", "ok")
+		})
+	}
+}
+
+// Goal: sets on several nodes behave as the README says, with a service and with a store.
 func TestErlang_Sets(t *testing.T) {
 	t.Parallel()
 	ebin := compileProbe(t, erlangApp)
@@ -16,79 +33,67 @@ func TestErlang_Sets(t *testing.T) {
 		"service": func(t *testing.T) service { return startService(t) }, "store": startStore,
 	} {
 		for name, test := range map[string]func(setNodes){
-			"hand-over": setNodes.handOver, "removal": setNodes.removal, "loss": setNodes.loseValues, "crash": setNodes.crash,
+			"hand-over": setNodes.handOver, "balance": setNodes.balance, "crash": setNodes.crash,
+			"thaw": setNodes.thaw, "unconnected": setNodes.unconnected, "too large": setNodes.tooLarge,
 		} {
-			t.Run(kind+"/"+name, func(t *testing.T) {
-				s := start(t)
-				test(setNodes{erlangNodes{newErlangProject(t), ebin, s.erlangSetting()}, s})
-			})
+			t.Run(kind+"/"+name, func(t *testing.T) { test(newSetNodes(t, ebin, start(t).erlangSetting())) })
 		}
 	}
 }
 
-type setNodes struct {
-	erlangNodes
-	service service
+type setNodes struct{ erlangNodes }
+
+func newSetNodes(t *testing.T, ebin, setting string) setNodes {
+	return setNodes{erlangNodes{newErlangProject(t), ebin, setting}}
 }
 
 // run starts a node with the set of module veche_tenant, and with a TTL that no stall exceeds.
-func (e setNodes) run(name, options string) *erlangShell {
+func (e setNodes) run(name, options string, peers ...*erlangShell) *erlangShell {
 	n := e.node(name, e.ebin, e.place+", {ttl, 10000}")
-	n.is(`register(watcher, self()), veche_tenant:run(#{`+options+`})`, "ok")
+	for _, peer := range peers {
+		n.is("net_adm:ping("+peer.name+")", "pong")
+	}
+	n.is(`logger:set_application_level(veche, info), veche_tenant:run(#{`+options+`})`, "ok")
 	return n
 }
 
-// handOver has a node that starts later take its share, and then all, with the state that terminate/2 has saved.
-func (e setNodes) handOver() {
-	const countAll = `lists:usort([veche:call({tenants, K}, count, 60000) || K <- lists:seq(1, 6)])`
-	a := e.run("a", "")
-	a.is(`veche:add_keys(tenants, lists:seq(1, 6))`, "ok")
-	a.is(countAll, "[1]")
-	b := e.run("b", "")
-	b.until(`length(veche_tenant:running()) =:= 3`)
-	b.is(`pong = net_adm:ping(a@localhost), `+countAll, "[2]")
-	b.is(`lists:usort([gen_server:call({via, veche, {tenants, K}}, count) || K <- lists:seq(1, 6)])`, "[3]")
-	a.is(`veche_tenant:stop(), veche:add_keys(tenants, [7])`, "{error,not_started}")
-	b.is(countAll, "[4]")
-}
-
-// removal has the master of a removed key hand it to a node whose set has not heard of the removal.
-func (e setNodes) removal() {
-	a := e.run("a", "spread => false")
-	a.is(`ok = veche:add_keys(tenants, [acme]), element(1, veche:await({tenants, acme}, 60000))`, "ok")
-	b := e.run("b", "spread => false")
-	a.until(`length(element(2, veche:members({tenants, acme}))) =:= 2`)
-	b.is(`[{_, Set, _, _} | _] = supervisor:which_children(tree), sys:suspend(Set)`, "ok")
-	a.is(`veche:remove_keys(tenants, [acme])`, "ok")
-	b.until(`element(1, veche:term({tenants, acme})) =:= ok`)
-	b.is(`sys:resume(Set)`, "ok")
-	b.until(`veche:members({tenants, acme}) =:= {ok, []}`)
-	b.is(`{veche:keys(tenants), receive {started, K} -> K after 0 -> none end}`, "{{ok,[]},none}")
-}
-
-// loseValues deletes the shelves, first beside a survivor, and then without one.
-func (e setNodes) loseValues() {
-	const first = "keys => fun() -> [1, 2] end, spread => false"
-	lose := func() {
-		flag := map[bool]string{false: "--endpoints=", true: "--store="}[e.service.isStore()]
-		runIn(e.t, e.dir, nil, e.service.program, "del", "tenants.keys.", "--prefix", flag+e.service.endpoint)
+// journal returns the starts and stops of the tenants, each as its kind, its node and its key.
+func (e setNodes) journal() (notes [][]string) {
+	text, err := os.ReadFile(filepath.Join(e.dir, "journal"))
+	must(e.t, err)
+	for line := range strings.Lines(string(text)) {
+		notes = append(notes, strings.Fields(line))
 	}
-	a := e.run("a", first)
-	a.until(`veche_tenant:running() =:= [1, 2]`)
-	a.is(`ok = veche:remove_keys(tenants, [2]), veche:add_keys(tenants, [3])`, "ok")
-	a.until(`veche_tenant:running() =:= [1, 3]`)
-	a.is(`Before = veche:await({tenants, 1}, 0), ok`, "ok")
-	lose()
-	b := e.run("b", first)
-	b.until(`veche:keys(tenants) =:= {ok, [1, 3]} andalso veche:get("tenants.keys.0") =/= {ok, undefined}`)
-	a.is(`veche:await({tenants, 1}, 0) =:= Before`, "true")
-	b.is(`receive {started, K} -> K after 0 -> none end`, "none")
+	return notes
+}
 
-	b.is(`veche_tenant:stop()`, "ok")
+// handOver has a node that starts later take its share, and then all, with the state that terminate/2 has saved.
+// A node without the set calls them, and adds one.
+func (e setNodes) handOver() {
+	a := e.run("a", "")
+	a.is(`ok = veche:add_keys(tenants, lists:seq(1, 100)), veche_tenant:count_all(100)`, "[1]")
+	b := e.run("b", "", a)
+	b.until(`veche_tenant:shards(tenants) =:= 16`)
+	b.is(`veche_tenant:count_all(100)`, "[2]")
+	b.is(`lists:usort([gen_server:call({via, veche, {tenants, K}}, count) || K <- lists:seq(1, 100)])`, "[3]")
 	a.is(`veche_tenant:stop()`, "ok")
-	lose()
-	b.is(`veche_tenant:run(#{`+first+`})`, "ok")
-	b.until(`veche_tenant:running() =:= [1, 2]`)
+	c := e.node("c", e.ebin, e.place)
+	c.is(`pong = net_adm:ping(b@localhost), veche_tenant:count_all(100)`, "[4]")
+	c.is(`{veche:add_keys(tenants, [101]), veche:call({tenants, 101}, count, 60000)}`, "{ok,1}")
+}
+
+// balance has two sets spread evenly, each by itself.
+func (e setNodes) balance() {
+	var nodes []*erlangShell
+	for _, name := range []string{"a", "b", "c"} {
+		n := e.run(name, "", nodes...)
+		n.is(`Other = veche:child_spec(#{set => other, child => fun(K) -> K end}),
+			element(1, supervisor:start_child(tree, Other))`, "ok")
+		nodes = append(nodes, n)
+	}
+	for _, n := range []*erlangShell{nodes[2], nodes[1], nodes[0]} {
+		n.until(`[veche_tenant:shards(Set) div 2 || Set <- [tenants, other]] =:= [5, 5]`)
+	}
 }
 
 // crash adds a child that never starts, and a key for which the function fails, and kills a third one.
@@ -97,12 +102,80 @@ func (e setNodes) crash() {
 	a.is(`ok = veche:add_keys(tenants, [sound, broken, unspecified, killed]),
 		{ok, Sound} = veche:await({tenants, sound}, 60000), {ok, Killed} = veche:await({tenants, killed}, 60000),
 		exit(Killed, kill)`, "true")
-	a.printed("{tenants,unspecified} cannot be read, made or stored")
+	a.printed("the child of {tenants,unspecified} has exited")
 	for range 5 {
 		a.printed("the child of {tenants,broken} has exited")
 	}
 	a.until(`veche_tenant:running() =:= [killed, sound]`)
 	a.is(`{is_process_alive(Sound), is_process_alive(Killed)}`, "{true,false}")
+}
+
+// thaw wakes a frozen node after the successors have started. Nothing may run terminate/2 there: no child of the set,
+// no other singleton, and no worker below either.
+func (e setNodes) thaw() {
+	const start = `Wrap = fun(K) when K rem 2 =:= 0 -> veche_tenant:spec(K);
+			(K) -> veche_trees:supervisor([veche_tenant:spec(K)]) end,
+		ok = veche_tenant:run(#{child => Wrap, keys => fun() -> lists:seq(1, 100) end, spread => false}),
+		[{ok, _} = supervisor:start_child(tree, veche:child_spec({job, K}, Wrap(K))) || K <- lists:seq(101, 120)], ok`
+	a := e.node("a", e.ebin, e.place+", {ttl, 6000}")
+	a.is(start, "ok")
+	a.until(`length(veche_tenant:running()) =:= 120`)
+	b := e.node("b", e.ebin, e.place+", {ttl, 6000}")
+	b.is(start, "ok")
+	must(e.t, a.Survey())
+	must(e.t, a.Freeze())
+	b.until(`length(veche_tenant:running()) =:= 120`)
+	a.SignalAll(syscall.SIGCONT)
+	a.printed("may have run beside the next master's")
+	a.until(`not lists:member({veche_tenant, init, 1}, [proc_lib:translate_initial_call(P) || P <- processes()])`)
+	for _, note := range e.journal() {
+		if note[0] == "stop" {
+			e.t.Errorf("%s has run terminate/2 for %s", note[1], note[2])
+		}
+	}
+}
+
+// unconnected has nodes that are not connected run just the keys of their function. A change does not wait for long.
+func (e setNodes) unconnected() {
+	const keys = "keys => fun() -> lists:seq(1, 100) end"
+	a, b := e.run("a", keys), e.run("b", keys)
+	for _, n := range []*erlangShell{b, a} {
+		n.until(`veche_tenant:shards(tenants) =:= 16`)
+	}
+	a.until(`case veche:add_keys(tenants, lists:seq(1, 100), infinity) of
+		{error, {not_connected, <<"b@localhost">>}} -> true end`)
+	const summary = "the set tenants has 100 keys, and this node is the master of "
+	a.printed(summary + a.eval(`length([K || K <- lists:seq(1, 100), element(1, veche:term({tenants, K})) =:= ok])`))
+	a.unread = nil
+	b.is(`veche_tenant:stop()`, "ok")
+	a.printed(summary + "100")
+}
+
+// tooLarge has more keys than its TTL carries. Their children are not to be started, which is cheap.
+func (e setNodes) tooLarge() {
+	a := e.run("a", `keys => fun() -> lists:seq(1, 60000) end,
+		child => fun(K) -> #{id => K, start => {erlang, hd, [[ignore]]}} end`)
+	a.printed("the set tenants has 60000 keys, and a node that loses its terms may not halt that many")
+}
+
+// Goal: a put of a shard's list whose answer was lost cannot undo a later change. Method: the network holds that put
+// back until a further key has been added. Then the set starts anew from the stored list.
+func TestErlang_SetOutlastsALatePut(t *testing.T) {
+	t.Parallel()
+	db := pgserver.For(t)
+	link := pgserver.LinkTo(t, db.Addr())
+	s := service{program: testenv.Veche(t), endpoint: link.URL(), sql: db.SQL}
+	a := newSetNodes(t, compileProbe(t, erlangApp), s.erlangSetting()).run("a", "")
+	a.is(`[One, Other | _] = [K || K <- lists:seq(1, 1000), veche_place:index(K) =:= 1], ok`, "ok")
+	a.until(`veche:keys(tenants) =:= {ok, []}`)
+	trap := link.Catch("select 'value'")
+	a.is(`{veche:add_keys(tenants, [One], infinity), veche:add_keys(tenants, [Other], infinity)}`, "{ok,ok}")
+	if !link.Deliver(trap) {
+		t.Fatal("no put was held back")
+	}
+	a.is(`veche_tenant:stop(), veche_tenant:run(#{})`, "ok")
+	a.until(`element(1, veche:keys(tenants)) =:= ok`)
+	a.is(`veche:keys(tenants) =:= {ok, [One, Other]}`, "true")
 }
 
 // Goal: in local mode a test can start without keys, stand by, and be found from a lock. Locks and sets log no terms.
@@ -119,9 +192,10 @@ func TestErlang_InTests(t *testing.T) {
 	n.is(`element(1, veche:await(job, 60000))`, "ok")
 
 	n.is(`veche_tenant:stop(), application:set_env(veche, standby, true), veche_probe:lead(other), veche_tenant:run(#{}),
-		ok = veche:add_keys(tenants, [3]), [veche:members(E) || E <- [other, {tenants, 3}]]`, "[{ok,[]},{ok,[]}]")
+		ok = veche:add_keys(tenants, [3]), {veche:members(other), veche:await({tenants, 3}, 100)}`,
+		"{{ok,[]},{error,timeout}}")
 	n.is(`sys:get_state(veche_logger), logger_std_h:filesync(default)`, "ok")
-	if log := strings.Join(n.unread, "\n"); strings.Contains(log, "invoice") || strings.Contains(log, "{tenants,1}") ||
+	if log := strings.Join(n.unread, "\n"); strings.Contains(log, "invoice") || strings.Contains(log, "tenants.shard") ||
 		!strings.Contains(log, "is the master of job") {
 		t.Errorf("the log is:\n%s", log)
 	}
@@ -139,8 +213,8 @@ func TestErlang_CallNamesAMissingConnection(t *testing.T) {
 	b.is(`net_adm:ping(a@localhost), veche:call(job, hello, infinity)`, "a@localhost")
 }
 
-// Goal: a set refuses to start with a witness unless it has first keys.
-func TestErlang_SetNeedsFirstKeysWithAWitness(t *testing.T) {
+// Goal: a set refuses to start with a witness unless it has the function keys.
+func TestErlang_SetNeedsKeysWithAWitness(t *testing.T) {
 	t.Parallel()
 	program := writeScript(t, `read -r _; echo hello 1 3600000 100; cat >/dev/null`)
 	settings := fmt.Sprintf(`{witness, "kubernetes:app"}, {program, %q}`, program)

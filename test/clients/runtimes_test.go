@@ -83,6 +83,13 @@ func TestRuntimes_Beam(t *testing.T) {
 	}
 }
 
+// Goal: the newest Erlang compiles the package without a warning.
+func TestRuntimes_ErlangDoesNotWarn(t *testing.T) {
+	t.Parallel()
+	const script = `"$0"/bin/erlc -Werror -o "$1" src/*.erl build/*.erl`
+	runIn(t, erlangApp, nil, "sh", "-ec", script, *newestBeam, t.TempDir())
+}
+
 // declared returns the group of a pattern in a file.
 func declared(t *testing.T, file, pattern string) string {
 	text, err := os.ReadFile(file)

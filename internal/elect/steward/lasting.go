@@ -39,7 +39,7 @@ type stay struct {
 	since, left election.Time // left is 0 while the application wants the election
 	lasts       bool
 	declared    bool   // by the application, or by being that of a command
-	set         string // empty unless the election is that of a key in a set
+	set         string // empty unless the election is that of a shard of a set
 	ending      termhistory.Reason
 	failures    failures
 }
@@ -137,7 +137,7 @@ func (l *lasting) level(name string) slog.Level {
 	return slog.LevelInfo
 }
 
-// repeatsOverdue records an overdue job, and reports whether it is that of a key in a set, and another one has been
+// repeatsOverdue records an overdue job, and reports whether it is that of a shard of a set, and another one has been
 // overdue within a TTL.
 func (l *lasting) repeatsOverdue(name string) bool {
 	if s := l.stays[name]; s == nil || s.set == "" {
@@ -183,7 +183,7 @@ func (l *lasting) tookOver(name string, why termhistory.Reason, first bool) (fai
 		return true
 	}
 	if set := l.sets[s.set]; set != nil && s.failures.since(now-repeatWithin) && !set.since(together) {
-		set.add(now) // the same key has failed again
+		set.add(now) // the same shard has failed again
 	}
 	s.failures.add(now)
 	return true

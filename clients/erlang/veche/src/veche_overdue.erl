@@ -56,7 +56,11 @@ halt_node(Term) ->
         "veche: ending this node, since its job has outlasted the term ~b of the election \"~s\"; "
         "raise the ttl, or take --kill-overdue out of args~n",
     Write = fun() -> io:format(standard_error, Format, [veche_term:token(Term), veche_term:name(Term)]) end,
-    _ = catch spawn_opt(Write, [{priority, high}]),
+    try spawn_opt(Write, [{priority, high}]) of
+        _ -> ok
+    catch
+        error:system_limit -> ok
+    end,
     receive
     after ?WRITE_MS -> erlang:halt(?EXIT_LOST, [{flush, false}])
     end.

@@ -9,7 +9,7 @@
 -spec open(veche_config:command(), Known :: binary()) -> {ok, port()} | {error, term()}.
 open({Program, Args, Variables} = Command, Known) ->
     EndsItself = {"VECHE_ENDS_ITSELF", veche_overdue:wanted(Command) andalso "1"},
-    Abilities = [{"VECHE_HOLD", "1"}, {"VECHE_YIELD", "own"}, {"VECHE_LOG", "lines"}],
+    Abilities = [{"VECHE_HOLD", "1"}, {"VECHE_YIELD", "own"}, {"VECHE_LOG", "lines"}, {"VECHE_ERASE", "1"}],
     Alerts = [{"VECHE_LASTING", "1"}, {"VECHE_LOCKS", "1"}],
     Deploy = {"VECHE_DEPLOY", veche_deploy:word()},
     Loss = {"VECHE_LOSS", "1"},

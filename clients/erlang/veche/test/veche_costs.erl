@@ -14,7 +14,7 @@ run() ->
     ok.
 
 -spec add(pos_integer()) -> integer().
-add(Count) -> timed(Count, fun() -> ok = veche:add_keys(idle, lists:seq(1, Count)) end).
+add(Count) -> timed(Count, fun() -> ok = veche:add_keys(idle, lists:seq(1, Count), infinity) end).
 
 -spec start(pos_integer()) -> integer().
 start(Count) -> timed(Count, fun run/0).
@@ -51,7 +51,7 @@ start_link() -> {ok, spawn_link(fun idle/0)}.
 
 -spec idle() -> ok.
 idle() ->
-    _ = catch ?MODULE ! started,
+    _ = [Timer ! started || Timer <- [whereis(?MODULE)], is_pid(Timer)],
     timer:sleep(infinity).
 
 -spec timed(pos_integer(), fun(() -> term())) -> integer().
