@@ -22,6 +22,6 @@
 // Where to start reading: scenarios_test.go, then stage_test.go. long_test.go draws faults
 // for as long as one likes (make soak). elect_test.go plays faults against veche elect.
 // patroni_test.go plays them against Debian's Patroni and PostgreSQL (make patroni).
-// team_test.go deploys a mix release with the setting nodes, and needs Elixir and setpriv.
+// team_test.go deploys a mix release, and needs Elixir and setpriv; team_tenants_test.go also needs PostgreSQL.
 // node_test.go starts, kills and awaits the servers on all machines.
 package faults

@@ -18,22 +18,49 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// firstTenants is how many keys the set of testdata/demo begins with.
-const firstTenants = 1000
-
-// Goal: a set of 1,000 tenants outlasts a rolling deploy, a kill and a split. No tenant runs twice, each planned stop
-// saves its state, the nodes share the tenants evenly, and added and removed keys stay so.
+// Goal: a set outlasts a rolling deploy, an outage of its database, a kill, a split and a freeze. No tenant runs twice,
+// each planned stop saves its state, no call is handled twice, the nodes share the shards evenly, and added and removed
+// keys stay so.
 // Method: around each step, two nodes add and remove keys at once. The seed picks the keys and the nodes.
+// With VECHE_BENCH=1 there are 10,000 tenants, and the TTL is the default.
 func TestTeam_Tenants(t *testing.T) {
-	testenv.Parallel(t)
-	g := &tenancy{team: newTeam(t, 3), random: rand.New(rand.NewPCG(mayRun(t), 0)), present: map[int]bool{}}
-	g.notes = g.share("tenants")
-	g.env, g.list = []string{"TENANTS=" + g.notes, teamFlags + " -veche ttl 8000"}, g.machines(1, 2, 3)
-	for key := range firstTenants {
+	for kind, setUp := range map[string]func(*tenancy){
+		"nodes": func(*tenancy) {}, "store": (*tenancy).useStore, "witness": (*tenancy).useWitness,
+	} {
+		t.Run(kind, func(t *testing.T) {
+			testenv.Parallel(t)
+			random := rand.New(rand.NewPCG(mayRun(t), 0))
+			g := &tenancy{team: newTeam(t, 3), random: random, count: testenv.Pick(1000, 10_000)}
+			g.notes, g.list = g.share("tenants"), g.machines(1, 2, 3)
+			g.env = []string{"TENANTS=" + g.notes, fmt.Sprint("COUNT=", g.count)}
+			g.env = append(g.env, teamFlags+testenv.Pick(" -veche ttl 10000", ""))
+			setUp(g)
+			g.play()
+		})
+	}
+}
+
+// tenancy is a team that runs the set tenants.
+type tenancy struct {
+	*team
+	random  *rand.Rand
+	count   int          // of the first keys
+	notes   string       // the file that the tenants write
+	table   string       // the file that has the keys, if the cluster does not store them
+	present map[int]bool // the keys that the set must have
+	outage  func()       // of the database or the witness, if there is one
+	thawed  int64        // the monotonic time at which a frozen node went on, or 0
+}
+
+func (g *tenancy) play() {
+	g.present = map[int]bool{}
+	for key := range g.count {
 		g.present[key+1] = true
 	}
+	g.writeTable()
 	g.boot(g.list...)
 	g.awaitOK("ready", g.list...)
+	g.awaitOK("fill", g.list[0])
 	g.settle("the first start", g.list)
 
 	for _, s := range g.list {
@@ -42,8 +69,15 @@ func TestTeam_Tenants(t *testing.T) {
 		g.boot(s)
 		g.awaitOK("ready", s)
 	}
-	g.settle("the deploy", g.list)
-	saved := g.judge(true)
+	if took := g.settle("the deploy", g.list); took > 30*time.Second {
+		testenv.TooSlow(g.t, "the shards were even %v after the deploy", took)
+	}
+	if g.outage != nil {
+		g.outage()
+		g.change(g.list[:2])
+		g.settle("the outage", g.list)
+	}
+	saved, _ := g.judge(true)
 
 	killed := g.list[g.random.IntN(3)]
 	killed.signal(syscall.SIGKILL, true)
@@ -53,36 +87,52 @@ func TestTeam_Tenants(t *testing.T) {
 	g.settle("the kill", g.list)
 
 	lone := g.list[g.random.IntN(3)]
-	g.cut(lone, g.list)
+	g.cut(lone, append(without(g.list), &site{node: &node{num: databaseMachine}}))
 	g.change(without(g.list, lone))
 	g.settle("the split", without(g.list, lone))
 	g.wire.clear()
 	g.settle("the end of the split", g.list)
-	t.Logf("%d of the first terms have saved their state; %d terms in all, no overlap", saved, g.judge(false))
+
+	frozen := g.list[g.random.IntN(3)]
+	frozen.signalEach(syscall.SIGSTOP, frozen.processes()...)
+	g.change(without(g.list, frozen))
+	g.settle("the freeze", without(g.list, frozen))
+	g.thawed = monotonic()
+	g.repair()
+	g.settle("the end of the freeze", g.list)
+
+	terms, calls := g.judge(false)
+	if saved < g.count || calls == 0 {
+		g.t.Errorf("only %d terms have ended as planned, and %d calls were handled", saved, calls)
+	}
+	g.t.Logf("%d of the first terms have saved their state; %d terms and %d calls in all", saved, terms, calls)
 }
 
-// tenancy is a team that runs the set tenants.
-type tenancy struct {
-	*team
-	random  *rand.Rand
-	notes   string       // the file that the tenants write
-	present map[int]bool // the keys that the set must have
+func (g *tenancy) writeTable() {
+	if g.table != "" {
+		keys := strings.Trim(fmt.Sprint(slices.Collect(maps.Keys(g.present))), "[]")
+		g.must(os.WriteFile(g.table+".new", []byte(keys), 0o644))
+		g.must(os.Rename(g.table+".new", g.table))
+	}
 }
 
 // change has two nodes add and remove keys at once. Each has its own keys, so the result is known.
 func (g *tenancy) change(nodes []*site) {
-	var both sync.WaitGroup
-	for k, s := range nodes {
-		var requests []string
+	requests := make([][]string, len(nodes))
+	for k := range nodes {
 		for range 20 {
-			key, adds := firstTenants-20+2*g.random.IntN(20)+k, g.random.IntN(2) == 0
+			key, adds := g.count-20+2*g.random.IntN(20)+k, g.random.IntN(2) == 0
 			if delete(g.present, key); adds {
 				g.present[key] = true
 			}
-			requests = append(requests, fmt.Sprint(map[bool]string{true: "add ", false: "remove "}[adds], key))
+			requests[k] = append(requests[k], fmt.Sprint(map[bool]string{true: "add ", false: "remove "}[adds], key))
 		}
+	}
+	g.writeTable()
+	var both sync.WaitGroup
+	for k, s := range nodes {
 		both.Go(func() {
-			for _, request := range requests {
+			for _, request := range requests[k] {
 				if answer := g.ask(s, request); answer != ":ok" {
 					g.t.Errorf("%s answers %q with %s", s.name, request, answer)
 				}
@@ -92,61 +142,70 @@ func (g *tenancy) change(nodes []*site) {
 	both.Wait()
 }
 
-// settle waits until just the present keys run on some nodes, and none has over a tenth more than its share.
-// Tenants move one at a time, so the timeout is for each step by which the busiest node is relieved.
-func (g *tenancy) settle(after string, nodes []*site) {
+// settle waits until the shards of some nodes differ by at most one, and just the present keys run there.
+func (g *tenancy) settle(after string, nodes []*site) time.Duration {
 	g.t.Helper()
 	began, want := time.Now(), slices.Sorted(maps.Keys(g.present))
-	var running, counts []int
-	for most := 2 * firstTenants; 10*most*len(nodes) > 11*len(want); most = slices.Max(counts) {
-		g.await("the tenants are spread further after "+after, func() bool {
-			<-time.After(time.Second) // the answers are costly
-			running, counts = g.running(nodes)
-			return slices.Equal(running, want) && slices.Max(counts) < most
-		})
-	}
-	g.notef("%v after %s, the nodes have %v tenants", time.Since(began).Round(time.Second), after, counts)
+	var shards []int
+	g.await("the tenants are spread after "+after, func() bool {
+		<-time.After(500 * time.Millisecond) // the answers are costly
+		shards = g.numbers("shards", nodes)
+		return len(shards) == len(nodes) && slices.Max(shards)-slices.Min(shards) <= 1 &&
+			slices.Equal(slices.Sorted(slices.Values(g.numbers("running", nodes))), want)
+	})
+	g.notef("%v after %s, the nodes have %v shards", time.Since(began).Round(time.Second), after, shards)
+	return time.Since(began)
 }
 
-// running returns the sorted keys that run on some nodes, and how many each node has.
-func (g *tenancy) running(nodes []*site) (keys, counts []int) {
+// numbers returns those with which some nodes answer a question.
+func (g *tenancy) numbers(question string, nodes []*site) (all []int) {
 	for _, s := range nodes {
-		words := strings.Fields(strings.Trim(g.ask(s, "running"), `"`))
-		for _, word := range words {
-			key, err := strconv.Atoi(word)
+		for word := range strings.FieldsSeq(strings.Trim(g.ask(s, question), `"`)) {
+			n, err := strconv.Atoi(word)
 			g.must(err)
-			keys = append(keys, key)
+			all = append(all, n)
 		}
-		counts = append(counts, len(words))
 	}
-	slices.Sort(keys)
-	return keys, counts
+	return all
 }
 
-// judge checks the terms of each tenant, and returns how many have been followed by another. If all ends so far were
-// planned, each of those must have saved its state.
-func (g *tenancy) judge(planned bool) (followed int) {
+// judge checks the notes of each tenant, and returns how many of its runs have been followed by another. If all ends so
+// far were planned, each run must have found the state of the one before it.
+func (g *tenancy) judge(planned bool) (followed, calls int) {
 	g.t.Helper()
 	text, err := os.ReadFile(g.notes)
 	g.must(err)
-	judges, unsaved := map[string]*judge{}, map[string]bool{}
+	judges, saved, handled := map[string]*judge{}, map[string]string{}, map[string]bool{}
 	for line := range strings.Lines(string(text[:strings.LastIndexByte(string(text), '\n')+1])) {
-		words := strings.SplitN(line, " ", 3)
-		what, key := words[0], words[1]
+		words := strings.SplitN(line, " ", 5)
+		what, key, detail, valid := words[0], words[1], words[2], words[3] == "true"
 		if judges[key] == nil {
 			judges[key] = new(newJudge())
 		} else if what == "start" {
 			followed++
 		}
-		if g.must(judges[key].add(words[2])); planned && what == "start" && unsaved[key] {
-			g.t.Errorf("a term of the tenant %s has not saved its state", key)
+		switch {
+		case what == "twice", what == "call" && handled[detail]:
+			g.t.Fatalf("this has happened twice: %s", line)
+		case what == "call":
+			handled[detail] = true
+		case what == "start" && planned && saved[key] != "" && saved[key] != detail:
+			g.t.Fatalf("the tenant %s has found the state %s instead of %s", key, detail, saved[key])
+		case what == "start":
+			saved[key] = "one that was not saved"
+		case what == "save":
+			saved[key] = detail
 		}
-		unsaved[key] = what != "save"
+		// A process of a node that wakes can run until it is halted, but not terminate/2.
+		after, err := strconv.ParseInt(strings.Fields(words[4])[4], 10, 64)
+		if g.must(err); valid || what == "stop" || g.thawed == 0 || after < g.thawed {
+			g.must(judges[key].add(words[4]))
+		}
 	}
 	for key, j := range judges {
 		if err := j.verdict(); err != nil {
-			g.t.Errorf("the tenant %s: %v", key, err)
+			g.t.Fatalf("the tenant %s: %v", key, err)
 		}
 	}
-	return followed
+	return followed, len(handled)
 }

@@ -39,8 +39,8 @@ const (
 	teamFlags = "ERL_FLAGS=-start_epmd false +S 1 +sbwt none +sbwtdcpu none +sbwtdio none"
 )
 
-// team is a world whose sites run the mix release in testdata/demo, as an ordinary user. Its only setting is nodes.
-// The test starts and stops each node itself. With -artifacts, it keeps their logs.
+// team is a world whose sites run the mix release in testdata/demo, as an ordinary user. Its setting is nodes,
+// unless env has another. The test starts and stops each node itself. With -artifacts, it keeps their logs.
 type team struct {
 	*world
 	name string   // of the nodes that start from now on

@@ -20,11 +20,12 @@ import (
 // A Pod is how Kubernetes shows a member. The zero value has the label, a machine of its own and the common template.
 type Pod struct {
 	Machine, Template string
-	Deployment, App   string   // if not the common ones; App is a label
-	Unlabelled        bool     // it lacks the label of the Lease
-	Args              []string // of its container; a flag with the peer port shows a steward without the label
-	Unscheduled       bool     // it has neither a machine nor an address
-	Unaddressed       bool     // the kubelet has not reported its address yet
+	IP                netip.Addr // if its real process runs in a network namespace
+	Deployment, App   string     // if not the common ones; App is a label
+	Unlabelled        bool       // it lacks the label of the Lease
+	Args              []string   // of its container; a flag with the peer port shows a steward without the label
+	Unscheduled       bool       // it has neither a machine nor an address
+	Unaddressed       bool       // the kubelet has not reported its address yet
 }
 
 type pod struct {
@@ -58,7 +59,7 @@ func (k *Kubernetes) AddPod(m *Member, spec Pod) roster.InstanceID {
 func (k *Kubernetes) placeOnLoopback(m *Member, p *pod) {
 	m.IP = netip.AddrFrom4([4]byte{127, 0, 1, byte(1 + slices.Index(k.c.Members, m))})
 	m.ports.peer = k.c.Members[0].ports.peer
-	m.ports.front, p.ip = m.ports.peer, m.IP
+	m.ports.front, p.ip = m.ports.peer, cmp.Or(p.IP, m.IP)
 	m.Env = append(slices.Clip(m.Env), "KUBERNETES_SERVICE_HOST="+k.addr.Addr().String(),
 		fmt.Sprint("KUBERNETES_SERVICE_PORT=", k.addr.Port()))
 	m.Flags = append(slices.Clip(m.Flags), "--service-account="+p.dir, "--listen-peer="+m.PeerAddr())

@@ -139,7 +139,9 @@ func (s *Store) heal(rest func()) {
 		s.delays, s.lags = delays{}, map[lagKey]lag{}
 		rest()
 	})
-	s.changeLinks(s.c.Members, func(l *memnet.Link) { *l = memnet.Link{} })
+	if s.c.isVirtual() {
+		s.changeLinks(s.c.Members, func(l *memnet.Link) { *l = memnet.Link{} })
+	}
 }
 
 // arrive counts a request. The caller holds mu.

@@ -1,44 +1,76 @@
 defmodule Demo.Tenant do
   @moduledoc """
-  A singleton of the set tenants. It notes its start and its end in the file TENANTS, through a process that stands for
-  a Repo, and now and then that its term is valid.
+  A singleton of the set tenants, whose state is the token of its last term. It notes its start, each call and its end
+  in the file TENANTS, through Demo.Repo, and now and then that it runs.
+  If TABLE names a file, that has the keys.
   """
-  use GenServer, shutdown: 60_000
+  use GenServer
 
   def children do
-    open = fn -> File.open!(System.fetch_env!("TENANTS"), [:append, :raw]) end
-    repo = %{id: :repo, start: {Agent, :start_link, [open, [name: Demo.Repo]]}}
-    [repo, {:veche, set: :tenants, child: &{__MODULE__, &1}, keys: fn -> Enum.to_list(1..1000) end}]
+    keys = for file <- List.wrap(System.get_env("TABLE")), do: {:keys, fn -> numbers(String.split(File.read!(file))) end}
+
+    [
+      Demo.Repo,
+      {Registry, keys: :unique, name: Demo.Tenants},
+      {:veche, [set: :tenants, child: &{__MODULE__, &1}] ++ keys},
+      Supervisor.child_spec({Task, &connect/0}, id: :connect),
+      Supervisor.child_spec({Task, &call/0}, id: :call)
+    ]
   end
 
-  def answer(["add", key]), do: :veche.add_keys(:tenants, [String.to_integer(key)], 120_000)
-  def answer(["remove", key]), do: :veche.remove_keys(:tenants, [String.to_integer(key)], 120_000)
-
-  def answer(["running"]) do
-    running = for %{name: {:tenants, key}, pid: pid} <- :veche.status(0).elections, pid != :undefined, do: key
-    Enum.join(running, " ")
+  # This stands for dns_cluster.
+  defp connect do
+    for name <- String.split(System.fetch_env!("NODES"), ","), do: Node.connect(String.to_atom(name))
+    Process.sleep(1000)
+    connect()
   end
+
+  # A call may fail, but no two have the same id.
+  defp call do
+    id = "#{node()}/#{Demo.Job.now()}"
+    spawn(fn -> :veche.call({:tenants, :rand.uniform(count() - 100)}, id, 30_000) end)
+    Process.sleep(50)
+    call()
+  end
+
+  defp count, do: String.to_integer(System.fetch_env!("COUNT"))
+  defp numbers(words), do: Enum.map(words, &String.to_integer/1)
+
+  def answer(["add" | keys]), do: :veche.add_keys(:tenants, numbers(keys), 120_000)
+  def answer(["fill"]), do: :veche.add_keys(:tenants, Enum.to_list(1..count()), 120_000)
+  def answer(["remove" | keys]), do: :veche.remove_keys(:tenants, numbers(keys), 120_000)
+  def answer(["shards"]), do: Enum.count(1..32, &match?({:ok, _}, :veche.term("tenants.shard.#{&1}")))
+  def answer(["running"]), do: Enum.join(Registry.select(Demo.Tenants, [{{:"$1", :_, :_}, [], [:"$1"]}]), " ")
 
   def start_link(key), do: GenServer.start_link(__MODULE__, key)
 
   def init(key) do
     Process.flag(:trap_exit, true)
     {:ok, term} = :veche.term({:tenants, key})
-    {:ok, note({key, term}, "start"), 500}
+    {:ok, saved} = :veche.get("tenant-#{key}")
+    with {:error, _} <- Registry.register(Demo.Tenants, key, nil), do: note({key, term}, "twice")
+    Process.send_after(self(), :work, :rand.uniform(count()))
+    {:ok, note({key, term}, "start", saved)}
   end
 
-  def handle_info(:timeout, state), do: {:noreply, note(state, "work"), 500}
+  def handle_info(:work, state) do
+    Process.send_after(self(), :work, count())
+    {:noreply, note(state, "work")}
+  end
 
-  def terminate(_reason, state), do: note(state, "save")
+  def handle_call(id, _from, state), do: {:reply, :ok, note(state, "call", id)}
 
-  defp note({key, term} = state, what) do
+  def terminate(_reason, {key, term} = state) do
+    token = "#{:veche.token(term)}"
+    note(state, "stop")
+    with :ok <- :veche.put(term, "tenant-#{key}", token), do: note(state, "save", token)
+  end
+
+  defp note({key, term} = state, what, detail \\ "-") do
     before = Demo.Job.now()
-
-    if :veche.valid(term) do
-      sample = [System.fetch_env!("MACHINE"), System.pid(), :veche.token(term), before, Demo.Job.now()]
-      Agent.get(Demo.Repo, &:file.write(&1, Enum.join([what, key | sample], " ") <> "\n"), :infinity)
-    end
-
+    valid = :veche.valid(term)
+    sample = [System.fetch_env!("MACHINE"), System.pid(), :veche.token(term), before, Demo.Job.now()]
+    :ok = GenServer.call(Demo.Repo, Enum.join([what, key, detail, valid | sample], " ") <> "\n", :infinity)
     state
   end
 end
