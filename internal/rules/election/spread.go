@@ -32,8 +32,8 @@ func (s *Steward) loads() loads {
 		if !e.rank.Spread || len(e.queue) == 0 {
 			continue
 		}
-		leader := 0
-		if own := e.queue[0].Lease == s.lease.id; len(e.queue) > 1 && ((own && !e.leads() && !e.waits()) || (!own && e.key.moving())) {
+		leader, own := 0, e.queue[0].Lease == s.lease.id
+		if len(e.queue) > 1 && ((own && !e.leads() && !e.waits()) || (!own && e.key.moving())) {
 			leader = 1
 		}
 		l[s.shareOf(e, leader)]++
