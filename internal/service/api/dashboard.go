@@ -101,6 +101,8 @@ type QueueReport struct {
 	// Master reports that the key that leads has a term in the history, unlike one of a group or of etcd's clients.
 	Master  bool  `json:"master,omitempty"`
 	SinceMS int64 `json:"since_ms,omitempty"` // the Unix time at which that began; 0 if it is not known
+	// Ended is the end of the term before that one, if the history has its reason.
+	Ended MasterChange `json:"ended,omitzero"`
 }
 
 // FrameReport is the state of all members at one moment.

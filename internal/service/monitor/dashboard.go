@@ -282,7 +282,8 @@ func (d *Dashboard) addEvents(s *memberView, r *api.LookReport) {
 		s.events = append(s.events, feedEvent{d.lastEvent, raw})
 	}
 	if r.Missed != 0 {
-		add(gap{ID: r.Last + "-gap", At: r.Now, Kind: "gap", Node: api.Named{ID: s.member.ID, Name: s.member.Name}, Missed: r.Missed})
+		add(gap{ID: r.Last + "-gap", At: gapEnd(r), Kind: "gap", Node: api.Named{ID: s.member.ID, Name: s.member.Name},
+			Missed: r.Missed})
 	}
 	for _, e := range r.Events {
 		add(e)
@@ -290,6 +291,19 @@ func (d *Dashboard) addEvents(s *memberView, r *api.LookReport) {
 	if over := len(s.events) - dashboardEventsMax; over > 0 {
 		s.events = append(s.events[:0:0], s.events[over:]...)
 	}
+}
+
+// gapEnd returns when the events that a look lacks ended: at the member's start, or at the first event that it has.
+// The look itself may be much later, since no member is polled while no page is open.
+func gapEnd(r *api.LookReport) time.Time {
+	at := r.Now
+	if r.Missed < 0 {
+		at = at.Add(-time.Duration(r.Status.UptimeMS) * time.Millisecond)
+	}
+	if len(r.Events) > 0 && r.Events[0].At.Before(at) {
+		return r.Events[0].At
+	}
+	return at
 }
 
 // publish makes a frame and wakes the readers.

@@ -46,7 +46,7 @@ const (
 // Limits of what is shown of masters. veche elections shows the rest.
 const (
 	statusMastersMax = 10  // leaves room for the members on one screen
-	lookChangesMax   = 8   // every frame has them of every member
+	lookChangesMax   = 8   // and as many of vacant elections; every frame has them of every member
 	textShown        = 120 // runes of a name or a reason
 	// handoverMax is the longest time between two terms that are shown as one change, with one time.
 	handoverMax = 2 * time.Second

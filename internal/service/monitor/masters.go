@@ -54,7 +54,7 @@ func shortText[T string | []byte](text T) string {
 // recentTerms is what the dashboard shows of the history of masters, as this member has it.
 type recentTerms struct {
 	read    time.Time
-	since   map[presentTerm]int64 // in Unix ms
+	present map[presentTerm]termStart
 	changes []api.MasterChange
 }
 
@@ -64,7 +64,13 @@ type presentTerm struct {
 	token int64
 }
 
-// addTerms adds the changes of master to a report, and since when each master rules.
+// termStart is when a present term began, and why the one before it ended.
+type termStart struct {
+	since int64 // in Unix ms
+	ended api.MasterChange
+}
+
+// addTerms adds the changes of master to a report, and since when and why each master rules.
 func (s *Monitor) addTerms(r *api.LeasesReport) {
 	if time.Since(s.terms.read) >= termsEvery {
 		s.terms = s.readTerms()
@@ -72,7 +78,8 @@ func (s *Monitor) addTerms(r *api.LeasesReport) {
 	r.MasterChanges = s.terms.changes
 	for k := range r.Queues {
 		q := &r.Queues[k]
-		q.SinceMS, q.Master = s.terms.since[presentTerm{q.Name, q.Token}]
+		start, found := s.terms.present[presentTerm{q.Name, q.Token}]
+		q.SinceMS, q.Ended, q.Master = start.since, start.ended, found
 	}
 }
 
@@ -80,28 +87,53 @@ func (s *Monitor) readTerms() recentTerms {
 	ctx, cancel := context.WithTimeout(s.cfg.Running, DashboardInterval)
 	defer cancel()
 	terms, _ := s.cfg.Service.Terms(ctx, termhistory.Query{}, true) // a member that cannot read them shows none
-	r := recentTerms{read: time.Now(), since: map[presentTerm]int64{}, changes: masterChanges(terms)}
-	for _, t := range terms {
+	return recentTerms{read: time.Now(), present: termStarts(terms), changes: masterChanges(terms)}
+}
+
+// termStarts returns the start of each term that lasts. The terms have the newest first.
+func termStarts(terms []termhistory.Term) map[presentTerm]termStart {
+	all := map[presentTerm]termStart{}
+	last := map[string]termhistory.Term{} // by election
+	for _, t := range slices.Backward(terms) {
 		if t.Reason == "" {
-			r.since[presentTerm{shortText(t.Election), t.Token}] = t.Since
+			start := termStart{since: t.Since}
+			if before := last[t.Election]; before.Reason != "" {
+				start.ended = printable(change(before, termhistory.Term{}))
+			}
+			all[presentTerm{shortText(t.Election), t.Token}] = start
 		}
+		last[t.Election] = t
 	}
-	return r
+	return all
+}
+
+// change describes the end of one term and the beginning of the next. Either may be zero.
+func change(from, to termhistory.Term) api.MasterChange {
+	c := api.MasterChange{AtMS: cmp.Or(to.Since, from.Until), Election: cmp.Or(to.Election, from.Election),
+		To: to.Master, Token: to.Token}
+	if from.Reason != "" {
+		c.From, c.Reason, c.Detail = from.Master, string(from.Reason), from.Detail
+		c.Unplanned = from.Reason.Unplanned()
+	}
+	return c
+}
+
+// printable returns a change with its texts made printable and cut.
+func printable(c api.MasterChange) api.MasterChange {
+	for _, text := range []*string{&c.Election, &c.From, &c.To, &c.Reason, &c.Detail} {
+		*text = shortText(*text)
+	}
+	return c
 }
 
 // masterChanges returns the last changes of master. They and the terms have the newest first. It leaves out the
 // changes that only short locks make, which would displace all others, and those whose time is not known.
+// An election without a master has no row for its reason, so an unplanned end of it follows the newest changes.
 func masterChanges(terms []termhistory.Term) []api.MasterChange {
 	var all []api.MasterChange
-	add := func(from, to termhistory.Term) { // either may be zero
+	add := func(from, to termhistory.Term) {
 		notable := func(t termhistory.Term) bool { return t.Token != 0 && !t.Brief() }
-		c := api.MasterChange{AtMS: cmp.Or(to.Since, from.Until), Election: cmp.Or(to.Election, from.Election),
-			To: to.Master, Token: to.Token}
-		if from.Reason != "" {
-			c.From, c.Reason, c.Detail = from.Master, string(from.Reason), from.Detail
-			c.Unplanned = from.Reason.Unplanned()
-		}
-		if c.AtMS != 0 && (notable(from) || notable(to)) {
+		if c := change(from, to); c.AtMS != 0 && (notable(from) || notable(to)) {
 			all = append(all, c)
 		}
 	}
@@ -122,12 +154,12 @@ func masterChanges(terms []termhistory.Term) []api.MasterChange {
 	slices.SortStableFunc(all, func(a, b api.MasterChange) int {
 		return cmp.Or(cmp.Compare(b.AtMS, a.AtMS), cmp.Compare(a.Election, b.Election))
 	})
-	all = slices.Clone(all[:min(len(all), lookChangesMax)])
-	for k := range all {
-		c := &all[k]
-		for _, text := range []*string{&c.Election, &c.From, &c.To, &c.Reason, &c.Detail} {
-			*text = shortText(*text)
+	var shown []api.MasterChange
+	for k, c := range all {
+		vacant := c.Unplanned && c.Token == 0 && last[c.Election].Until == c.AtMS
+		if k < lookChangesMax || vacant && len(shown) < 2*lookChangesMax {
+			shown = append(shown, printable(c))
 		}
 	}
-	return all
+	return shown
 }

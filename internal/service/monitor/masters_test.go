@@ -2,11 +2,13 @@ package monitor
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
 
 	"veche/internal/rules/termhistory"
+	"veche/internal/service/api"
 )
 
 func TestMasterChanges_PairsTheTermsOfAnElection(t *testing.T) {
@@ -25,6 +27,8 @@ func TestMasterChanges_PairsTheTermsOfAnElection(t *testing.T) {
 		{"a late successor", terms{term("job", "b", 9000, 0, ""), died}, "9000 >b ;5 a> died;1 >a ;"},
 		{"another election", terms{term("other", "b", 3, 0, ""), died}, "5 a> died;3 >b ;1 >a ;"},
 		{"short locks", append(slices.Repeat(terms{lock}, 100), died), "5 a> died;1 >a ;"},
+		{"a vacant election behind held locks", append(slices.Repeat(terms{term("lock", "c", 7, 0, "")}, 30), died),
+			strings.Repeat("7 >c ;", lookChangesMax) + "5 a> died;"},
 		{"no time", terms{term("job", "a", 0, 0, "")}, ""},
 		{"many", slices.Repeat(terms{term("job", "a", 1, 1, termhistory.Died)}, 100),
 			"1 a> died;" + strings.Repeat("1 a>a died;", lookChangesMax-1)},
@@ -38,5 +42,19 @@ func TestMasterChanges_PairsTheTermsOfAnElection(t *testing.T) {
 		if got.String() != c.want {
 			t.Errorf("%s: got %q, want %q", c.name, &got, c.want)
 		}
+	}
+}
+
+// Goal: a term that lasts has the reason of the one before it in its own election, and no other.
+func TestTermStarts_HaveTheLastReason(t *testing.T) {
+	got := termStarts([]termhistory.Term{
+		{Election: "first", Master: "d", Token: 4, Since: 9},
+		{Election: "job", Master: "c", Token: 3, Since: 8},
+		{Election: "job", Master: "b\n", Token: 2, Since: 5, Until: 7, Reason: termhistory.Failed, Detail: "exit 3"},
+		{Election: "job", Master: "a", Token: 1, Since: 1, Until: 5, Reason: termhistory.Died},
+	})
+	failed := api.MasterChange{AtMS: 7, Election: "job", From: "b?", Reason: "failed", Detail: "exit 3", Unplanned: true}
+	if want := (map[presentTerm]termStart{{"first", 4}: {since: 9}, {"job", 3}: {8, failed}}); !maps.Equal(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }
