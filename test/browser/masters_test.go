@@ -3,7 +3,9 @@
 package browser
 
 import (
+	"fmt"
 	"regexp"
+	"strings"
 	"testing"
 
 	"veche/internal/dev/testbed"
@@ -41,6 +43,33 @@ func TestPage_CrownsTheMaster(t *testing.T) {
 	}
 	b.checkConsole(artifacts(t), "masters")
 	b.quiet(origin)
+}
+
+// Goal: an election's row says why its master has changed, however many locks follow, and the filter applies to the
+// list of changes. Method: the master leaves, and then another one holds 30 more elections.
+func TestPage_KeepsTheReasonInTheRow(t *testing.T) {
+	c := steady().Processes(t, 1)
+	at := "--endpoints=" + testbed.Endpoints(c.Members...)
+	first := c.Add("app1").Elect(at, "--ttl=10m").Work("job")
+	first.NextToken()
+	second := c.Add("app2").Elect(at, "--ttl=10m").Work("job")
+	first.Leave()
+	second.NextToken()
+	locks := c.Add("app3").Elect(at, "--ttl=10m")
+	for k := range 30 {
+		locks.Win(fmt.Sprint("lock/", k))
+	}
+	b := open(t)
+	b.visit("http://" + c.Members[0].HTTPAddr() + "/")
+	b.mustSay("#changes", "lock/29")
+	b.mustSay("#queues tr", `(?s)^job\s+app2.*The term of app1 ended: \w`)
+	if strings.Contains(b.text("#changes"), "master of job") {
+		t.Fatal("the locks have not displaced the change")
+	}
+	b.checkConsole(artifacts(t), "reason")
+	js[bool](b, `document.getElementById("filter").focus(), true`)
+	b.key("lock/28")
+	b.mustSay("#changes", `^[^\n]*\s*app3 became master of lock/28 with token \d+\.\s*$`)
 }
 
 // Goal: a master that may be stale has no crown, and its name is text. Method: stage each doubt in turn.

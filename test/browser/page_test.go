@@ -508,3 +508,15 @@ func taint(v any, key string) any {
 	}
 	return v
 }
+
+// screen saves what the window shows.
+func (b *tab) screen(name string) {
+	b.t.Helper()
+	png, err := chromedp.Run(b.ctx, chromedp.CaptureScreenshot())
+	if err == nil {
+		err = os.WriteFile(filepath.Join(artifacts(b.t), name+".png"), png, 0o600)
+	}
+	if err != nil {
+		b.t.Fatalf("take a picture: %v", err)
+	}
+}

@@ -18,6 +18,23 @@ import (
 	"veche/internal/dev/testenv"
 )
 
+// save returns the recording that the dashboard saves.
+func (b *tab) save() string {
+	b.t.Helper()
+	return js[string](b, `new Promise((done) => {
+		URL.createObjectURL = (blob) => (done(blob.text()), "#");
+		HTMLAnchorElement.prototype.click = () => {};
+		document.getElementById("save").click(); })`)
+}
+
+// load opens a file in the dashboard.
+func (b *tab) load(text string) {
+	b.t.Helper()
+	file := filepath.Join(b.t.TempDir(), "recording.jsonl")
+	testenv.Check(b.t, os.WriteFile(file, []byte(text), 0o600))
+	testenv.Check(b.t, chromedp.Do(b.ctx, chromedp.SetUploadFiles("#file", []string{file})))
+}
+
 // staleMax is for how long the dashboard may go on showing good health after it has ended.
 const staleMax = 3 * time.Second
 
@@ -74,7 +91,11 @@ func TestDashboard_ShowsNoStaleHealth(t *testing.T) {
 			}
 			if paused {
 				b.mustSay("#verdict", `Paused: this is ([3-9]|\d\d)(\.0)? s old`)
-				b.mustSay("#members tr td:nth-child(9)", `^([3-9]|\d\d)[.\d]* s`)
+				age := `^([3-9]|\d\d)[.\d]* s`
+				if pressed == "an election" {
+					age = "^–$" // it took place before the page was opened
+				}
+				b.mustSay("#members tr td:nth-child(9)", age)
 				b.picture(artifacts(t), "paused-"+f.name, "light", 1400)
 			}
 			f.undo()
@@ -87,7 +108,7 @@ func TestDashboard_ShowsNoStaleHealth(t *testing.T) {
 // file leaves the outage's banner. A recording keeps its server's name, and the keys that scroll do not close it.
 func TestDashboard_DrawsAnOutage(t *testing.T) {
 	c := steady().Processes(t, members)
-	b, here, dir := open(t), c.Leader(), t.TempDir()
+	b, here := open(t), c.Leader()
 	b.visit("http://" + here.HTTPAddr() + "/")
 	b.awaitHealth("good")
 	b.press("#every")
@@ -95,20 +116,15 @@ func TestDashboard_DrawsAnOutage(t *testing.T) {
 	if strings.Contains(text+here.Log(), "another cluster") || !strings.Contains(text, "votes for") {
 		t.Errorf("the first start is told as:\n%s", text)
 	}
-	load := func(name, text string) {
-		file := filepath.Join(dir, name)
-		testenv.Check(t, os.WriteFile(file, []byte(text), 0o600))
-		testenv.Check(t, chromedp.Do(b.ctx, chromedp.SetUploadFiles("#file", []string{file})))
-	}
 	const gaps = `document.getElementById("figure5").history.gaps`
 	lasted := func(as string, ms int) string {
-		return fmt.Sprintf(`%s.some(g => g.as === %q && g.to - g.from > %d)`, gaps, as, ms)
+		return fmt.Sprintf(`%s.some(g => g.as === %q && g.from > 0 && g.to - g.from > %d)`, gaps, as, ms)
 	}
 	for _, m := range c.Others(here) {
 		m.Kill()
 	}
 	b.until(lasted("leaderless", 4000), "JSON.stringify("+gaps+")")
-	load("wrong.pdf", "%PDF")
+	b.load("%PDF")
 	b.mustSay("#banner", `(?s)Only 1 of 3 voters.*no recording`)
 	here.Kill()
 	b.until(lasted("unseen", 4000), "JSON.stringify("+gaps+")")
@@ -129,13 +145,10 @@ func TestDashboard_DrawsAnOutage(t *testing.T) {
 		}
 	}
 
-	recording := js[string](b, `new Promise((done) => {
-		URL.createObjectURL = (blob) => (done(blob.text()), "#");
-		HTMLAnchorElement.prototype.click = () => {};
-		document.getElementById("save").click(); })`)
+	recording := b.save()
 	b.visit("http://" + c.Others(here)[0].HTTPAddr() + "/")
 	b.awaitHealth("good")
-	load("outage.jsonl", recording)
+	b.load(recording)
 	b.mustSay("#name", "^"+here.Name+"$")
 	b.mustSay("#verdict", "Recorded at")
 	drawn()

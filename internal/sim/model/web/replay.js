@@ -3,7 +3,7 @@
 // come out the same again.
 
 import { style } from "../../web/shared/files.js";
-import { Recording, chatter } from "../../web/shared/recording.js";
+import { Recording, chatter, unseenAfter } from "../../web/shared/recording.js";
 import { day, timeOfDay, zone } from "../../web/shared/times.js";
 import { has, setLang, t } from "../../web/shared/words.js";
 import { $, el, localize, toast, wall } from "../../web/shared/dom.js";
@@ -74,6 +74,7 @@ export class Replay {
       told.add(h.node);
       if (h.at > frame.at - Math.max(0, m.age_ms)) become(v, h);
     }
+    if (at - frame.at > unseenAfter) for (const v of s.servers) v.age += at - frame.at;
     return { ...s, steps: heard, ended: at >= end };
   }
 

@@ -36,12 +36,12 @@ export function showHealth(health) {
   );
 }
 
-/** Shows the use of each limit of the store. @param {import("./health.js").Limit[]} limits */
+/** Shows the use of each limit of the store. @param {import("./health.js").Limit[]} [limits] none if no member has answered */
 export function showSpace(limits) {
-  $("no-limits").hidden = limits.length > 0;
+  $("no-limits").hidden = limits?.length !== 0;
   update(
     $("limits"),
-    limits.map((limit) => {
+    (limits ?? []).map((limit) => {
       const max = limit.max > 1 ? limit.max : 0, // 1 stands for no room, since 0 is no limit
         percent = max ? Math.floor((100 * limit.used) / max) : 100,
         name = limitName(limit);

@@ -9,7 +9,7 @@ import "../shared/figure5.js";
 import { ms } from "./matrix.js";
 import { $, cell, el, localize, kept } from "../shared/dom.js";
 import * as words from "../shared/words.js";
-import { Reel, Recording, chatter, lines, oldAfter } from "../shared/recording.js";
+import { Reel, Recording, chatter, lines, oldAfter, unseenAfter } from "../shared/recording.js";
 import { Faults } from "./faults.js";
 import { build } from "../shared/files.js";
 import { addTraffic } from "../shared/traffic.js";
@@ -29,8 +29,6 @@ const { t, say, setLang, has } = words;
 const stroke = 50,
   listed = 200,
   span = 60_000;
-/** What is older than so many ms is told as old. */
-const lostAfter = 2500;
 /** How often ages are looked at, and for how long the refusal of a file is shown, in ms. */
 const agesEvery = 125,
   refusedFor = 15_000;
@@ -44,8 +42,11 @@ const still = matchMedia("(prefers-reduced-motion: reduce)"),
 // Here the crown belongs to the masters, so Raft's leader carries a flag.
 Object.assign(leaderSign, { path: "M-.6,.7V-.9L1,-.35 -.4,.15V.7Z", glyph: "⚑" });
 
+/** What the server has sent. It goes on growing while a recording is shown. */
+const live = { reel: new Reel(), viewer: "", faults: "" };
+
 const page = {
-  reel: new Reel(),
+  reel: live.reel,
   viewer: "",
   /** @type {Recording|null} what is replayed instead */ recording: null,
   /** ms of the moment that is shown; -1: the newest */ at: -1,
@@ -61,21 +62,20 @@ const page = {
   shown: 0,
   drawn: 0,
   /** @type {State|null} */ state: null,
-  /** @type {EventSource|null} */ source: null,
 };
 
 /** @typedef {LiveState} State */
 
-/** The moment that is shown. */
-function moment() {
-  if (page.at >= 0) return page.at;
-  return page.reel.end + (page.recording ? 0 : Math.min(performance.now() - page.made, 3_600_000));
-}
+/** The present, or the end of a recording. */
+const present = () => page.reel.end + (page.recording ? 0 : performance.now() - page.made);
 
-/** For how long this page had heard nothing at a moment, in ms; 0 if that was too short to mean anything. @param {number} at */
+/** The moment that is shown. */
+const moment = () => (page.at >= 0 ? page.at : present());
+
+/** For how long this page had heard nothing at a moment, in ms; 0 if that was too short to mean anything, and Infinity before the first frame. @param {number} at */
 function silence(at) {
-  const ms = at - page.reel.frame(at).at;
-  return ms > lostAfter && (page.at >= 0 || page.recording || page.quiet > lostAfter) ? ms : 0;
+  const ms = at < page.reel.frames[0].at ? Infinity : at - page.reel.frame(at).at;
+  return ms > unseenAfter && (page.at >= 0 || page.recording || page.quiet > unseenAfter) ? ms : 0;
 }
 
 /** The number of the server whose page this is; 0 in the demo, which is none of them. */
@@ -101,22 +101,23 @@ function show() {
   draw(s);
   document.body.classList.toggle("many", s.servers.length > 5);
   const merged = page.view ? reel.state(at) : s;
-  const h = reel.history;
+  const h = reel.historyUpTo(present());
   for (const id of ["logs", "figure4"])
     Object.assign($(id), { history: h, state: s, selected: page.selected });
-  const to = Math.max(at, Math.min(reel.end, at + span / 2)),
+  const to = Math.max(at, Math.min(h.end, at + span / 2)),
     from = Math.max(to - span, Math.min(to - span / 4, reel.first() - 1000));
   Object.assign($("figure5"), {
-    history: page.at < 0 ? reel.historyUpTo(at, point.silent > 0) : h,
+    history: h,
     now: at,
     span: { from, to },
     state: s,
     selected: page.selected,
   });
+  $("logs").style.visibility = point.silent < Infinity ? "" : "hidden";
   $("matrix").show(reel, at);
   members(merged, at, point.ago);
   const informed = bestInformed(reel.frame(at).members);
-  const unheard = point.silent > 0 || point.as === "late" || point.as === "lost";
+  const unheard = reel.staleness(at) > unseenAfter;
   showMasters(
     informed?.look,
     !unheard &&
@@ -125,7 +126,7 @@ function show() {
       knowsMasters(informed, reel.frame(at).members),
   );
   showMasterChanges(informed?.look.master_changes ?? []);
-  showSpace(informed?.look.status.limits ?? []);
+  showSpace(informed && (informed.look.status.limits ?? []));
   showTree(informed?.look.status.zookeeper, !page.recording && !!here());
   const verdict = unheard
     ? unknownHealth()
@@ -151,8 +152,8 @@ function standpoint(at) {
   const { reel, recording } = page,
     old = performance.now() - page.made,
     follows = !recording && reel.frames.length > 0,
-    unheard = follows && old > lostAfter && page.quiet > lostAfter ? old : 0;
-  const now = unheard ? "lost" : old > lostAfter ? "late" : "live";
+    unheard = follows && old > unseenAfter && page.quiet > unseenAfter ? old : 0;
+  const now = unheard ? "lost" : old > unseenAfter ? "late" : "live";
   return {
     as: recording ? "rec" : alone ? "alone" : !follows ? "wait" : page.at >= 0 ? "past" : now,
     viewer: page.viewer,
@@ -182,7 +183,8 @@ function views(s) {
 /** @param {LiveState} s @param {number} at @param {number} ago ms for which the page has been paused there */
 function members(s, at, ago) {
   const body = $("members"),
-    lead = leader(s);
+    lead = leader(s),
+    unseen = at < page.reel.frames[0].at ? t("figure5.unseen") : "";
   while (body.childElementCount > s.servers.length) body.lastElementChild.remove();
   while (body.childElementCount < s.servers.length)
     body.append(
@@ -205,7 +207,7 @@ function members(s, at, ago) {
     const role = m?.trouble ? "unknown" : as(v);
     cell(row, 1, roleName(role)).className = "role " + role;
     const is = condition(m, page.reel.frame(at).members);
-    cell(row, 2, t("live.is." + is)).className = is === "works" ? "" : "ailing";
+    cell(row, 2, unseen || t("live.is." + is)).className = is === "works" ? "" : "ailing";
     cell(row, 3, m?.look ? v.term : "–");
     const matched = p && p.match > 0; // a new leader does not know how much a silent member has
     cell(row, 4, matched ? p.match : lead === v ? v.last : "–");
@@ -225,9 +227,7 @@ function members(s, at, ago) {
     cell(
       row,
       8,
-      m?.look
-        ? ms(Math.max(0, m.age_ms) + ago + at - (page.reel.frame(at)?.at ?? at), words)
-        : t("live.never"),
+      m?.look ? ms(Math.max(0, m.age_ms) + ago + at - (page.reel.frame(at)?.at ?? at), words) : "–",
     ).title = m?.trouble ? t("live.trouble." + m.trouble) : "";
     cell(row, 9, m?.client || t("live.unknown"));
   });
@@ -276,8 +276,9 @@ function facts(f, state, at) {
   if (!s || !v) {
     $("role").textContent = t("role.unknown");
     $("role").className = "role unknown";
-    $("sentence").textContent = m ? t("live.trouble." + (m.trouble || "no_answer")) : "";
+    $("sentence").textContent = m?.trouble ? t("live.trouble." + m.trouble) : "";
     $("facts").replaceChildren();
+    $("facts").dataset.key = "";
     return;
   }
   $("role").textContent = roleName(as(v));
@@ -459,6 +460,7 @@ function events() {
   $("none").hidden = told.length > 0;
   /** @type {Map<string|undefined, Element>} */
   const there = new Map([...list.children].map((c) => [c.dataset.key, c]));
+  const focused = /** @type {HTMLElement|null} */ (list.querySelector(":focus"));
   list.replaceChildren(
     ...told.map(({ e, times }) => {
       const id = words.lang + e.key + times,
@@ -475,6 +477,7 @@ function events() {
         "li",
         {
           className: tones[e.kind] ?? "",
+          tabIndex: -1,
           "data-key": id,
           "data-at": String(e.at),
           title: t("live.clockOf", { name: name(e.node) }),
@@ -484,17 +487,17 @@ function events() {
       );
     }),
   );
+  if (focused) (focused.isConnected ? focused : list).focus({ preventScroll: true });
 }
 
 // ---- what a person does
 
 /** Shows another moment; the newest with -1. @param {number} at */
 function seek(at) {
-  const first = page.reel.frames[0]?.at ?? 0;
-  page.at =
-    at < 0 || (!page.recording && at >= page.reel.end)
-      ? -1
-      : Math.max(first, Math.min(at, page.reel.end));
+  const { frames, events, end } = page.reel,
+    first = Math.min(frames[0]?.at ?? 0, events[0]?.at ?? Infinity);
+  page.at = at < 0 || (!page.recording && at >= end) ? -1 : Math.max(first, Math.min(at, end));
+  live.reel.pinned = page.at < 0 || page.recording ? -Infinity : page.at;
   show();
 }
 
@@ -520,8 +523,10 @@ function dress() {
 
 function save() {
   const { reel, viewer } = page,
-    stamp = reel.wall(reel.end).toISOString().slice(0, 19).replace(/[:T]/g, "-");
-  const url = URL.createObjectURL(new Blob(lines(reel, viewer), { type: "application/x-ndjson" }));
+    stamp = reel.wall(present()).toISOString().slice(0, 19).replace(/[:T]/g, "-");
+  const url = URL.createObjectURL(
+    new Blob(lines(reel, viewer, present()), { type: "application/x-ndjson" }),
+  );
   el("a", { href: url, download: "veche-" + stamp + ".jsonl" }).click();
   setTimeout(() => URL.revokeObjectURL(url), 10_000);
 }
@@ -537,22 +542,25 @@ function hand() {
   const tab = window.open($("model").href + "#recording");
   if (tab)
     handed.set(tab, {
-      recording: new Blob(lines(reel, viewer)),
+      recording: new Blob(lines(reel, viewer, present())),
       at: reel.wall(from).getTime(),
     });
+}
+
+/** Shows a recording, or the live cluster again. @param {Recording|null} recording */
+function turnTo(recording) {
+  Object.assign(page, { recording, reel: (recording ?? live).reel, view: 0, selected: 0 });
+  page.refusal = $("view").dataset.key = $("events").dataset.key = $("elections").dataset.key = "";
+  $("name").textContent = page.viewer = recording?.name ?? live.viewer;
+  faults.offer(recording ? "" : live.faults);
+  $("figure5").whole();
+  seek(recording?.start ?? -1);
 }
 
 /** @param {File} file */
 async function load(file) {
   try {
-    page.recording = await Recording.from(file);
-    page.reel = page.recording.reel;
-    page.view = page.selected = 0;
-    page.refusal = $("view").dataset.key = $("events").dataset.key = "";
-    $("name").textContent = page.viewer = page.recording.name;
-    page.source?.close();
-    faults.hide();
-    seek(page.recording.start);
+    turnTo(await Recording.from(file));
   } catch (e) {
     const key = /** @type {Error} */ (e).message;
     page.refusal = has(key) ? key : "live.rec.notOne";
@@ -565,7 +573,7 @@ async function load(file) {
 /** What the badge does: it pauses the page, goes back to the present, or closes a recording. */
 function toggle() {
   if (alone && !page.recording) return $("file").click();
-  if (page.recording) return location.reload();
+  if (page.recording) return live.reel.frames.length ? turnTo(null) : location.reload();
   seek(page.at < 0 ? page.reel.end - 1 : -1);
 }
 
@@ -638,6 +646,13 @@ function listen() {
       const at = Number(/** @type {HTMLElement} */ (e.target).closest("li")?.dataset.at);
       if (at) seek(at);
     };
+  $("events").onkeydown = (/** @type {KeyboardEvent} */ e) => {
+    const way = { ArrowDown: 1, ArrowUp: -1 }[e.key],
+      all = [...$("events").children];
+    if (!way) return;
+    all[Math.max(0, all.indexOf(e.target) + way)]?.focus();
+    e.preventDefault();
+  };
   document.addEventListener("keydown", (e) => {
     if (e.key === "Enter")
       /** @type {HTMLElement|null} */ (
@@ -663,24 +678,24 @@ function listen() {
 
 /** Follows the cluster through the server whose page this is. */
 function follow() {
-  if (page.recording) return;
-  const source = (page.source = new EventSource("cluster"));
+  const source = new EventSource("cluster");
   const data = (/** @type {Event} */ e) => JSON.parse(/** @type {MessageEvent} */ (e).data);
   source.addEventListener("hello", (e) => {
     const h = data(e);
-    page.viewer = h.viewer;
+    Object.assign(live, { viewer: h.viewer, faults: h.faults });
     page.zero = Infinity;
-    $("name").textContent = h.viewer;
+    if (page.recording) return;
+    $("name").textContent = page.viewer = h.viewer;
     faults.offer(h.faults);
   });
   source.onerror = () => {
     if (source.readyState === EventSource.CLOSED) setTimeout(follow, 3000);
   }; // refused: too many pages look
-  source.addEventListener("events", (e) => page.reel.tell(data(e)));
+  source.addEventListener("events", (e) => live.reel.tell(data(e)));
   source.addEventListener("frame", (e) => {
-    page.reel.add(data(e));
-    page.zero = Math.min(page.zero + 0.2, performance.now() - page.reel.end); // two clocks drift apart by less than 0.2 ms between two frames
-    page.made = page.zero + page.reel.end;
+    live.reel.add(data(e));
+    page.zero = Math.min(page.zero + 0.2, performance.now() - live.reel.end); // two clocks drift apart by less than 0.2 ms between two frames
+    page.made = page.zero + live.reel.end;
     page.quiet = 0;
     page.fresh = true;
   });

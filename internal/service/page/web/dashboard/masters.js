@@ -7,7 +7,13 @@ import { has, lang, t } from "../shared/words.js";
 
 /** A lock or an election; older recordings have no value, token and next.
  * @typedef {{name: string, lease: string, waiting: number, value?: string, token?: string, next?: string[],
- *   master?: boolean, since_ms?: number}} Queue */
+ *   master?: boolean, since_ms?: number, ended?: Change}} Queue */
+
+/** The text of the filter. */
+const filter = () => $("filter").value.trim().toLowerCase();
+
+/** Reports whether one of the names matches the filter. @param {(string|undefined)[]} names */
+const matches = (names) => names.some((x) => x?.toLowerCase().includes(filter()));
 
 /**
  * Shows what clients hold by their leases.
@@ -16,10 +22,8 @@ import { has, lang, t } from "../shared/words.js";
  */
 export function showMasters(look, led) {
   const known = look?.queues ?? [],
-    wanted = $("filter").value.trim().toLowerCase(),
-    all = known.filter((q) =>
-      [q.name, q.value, ...(q.next ?? [])].some((x) => x?.toLowerCase().includes(wanted)),
-    ),
+    wanted = filter(),
+    all = known.filter((q) => matches([q.name, q.value, ...(q.next ?? [])])),
     body = $("queues");
   $("p-leases").hidden = look?.leases === undefined; // older recordings have none
   if (look?.leases === undefined) return;
@@ -46,6 +50,10 @@ export function showMasters(look, led) {
     [q.name, q.value ?? "", since, q.token ?? "", q.lease, q.waiting, successors(q)].forEach(
       (x, k) => cell(row, k, x),
     );
+    if (!q.ended) return row.children[7]?.remove();
+    if (!row.children[7]) row.append(el("td"));
+    const when = q.ended.at_ms ? dated(new Date(q.ended.at_ms)) + " " : "";
+    cell(row, 7, when + cause(q.ended)).className = q.ended.unplanned ? "why bad" : "why";
   });
 }
 
@@ -59,9 +67,10 @@ function successors(q) {
  * @typedef {{at_ms: number, election: string, to: string, token?: string,
  *   from: string, reason?: string, detail?: string, unplanned?: boolean}} Change */
 
-/** Lists the last changes of master. @param {Change[]} all the newest first */
-export function showMasterChanges(all) {
+/** Lists the last changes of master that match the filter. @param {Change[]} known the newest first */
+export function showMasterChanges(known) {
   const list = $("changes"),
+    all = known.filter((c) => matches([c.election, c.from, c.to])),
     key = lang + JSON.stringify(all);
   if (list.dataset.key === key) return;
   list.dataset.key = key;

@@ -20,7 +20,7 @@ const { t } = words;
  * @property {number} ago since that moment, while the page is paused
  * @property {number} old the age of the newest frame
  * @property {number} unheard the same if the server has fallen silent, and otherwise 0
- * @property {number} silent for how long nothing had been heard at the shown moment, or 0
+ * @property {number} silent for how long nothing had been heard at the shown moment, or 0; Infinity before the first frame
  */
 
 const seconds = (/** @type {number} */ v) => ms(v < 1000 ? v : Math.floor(v / 1000) * 1000, words);
@@ -57,16 +57,18 @@ export function dateHealth(p, h) {
  * @param {string} refusal why a file was not opened, or ""
  */
 export function showBanner(p, troubles, refusal) {
-  const mute = p.unheard || p.silent,
+  const earlier = p.as === "past" || p.as === "rec",
+    mute = p.unheard || (earlier ? 0 : p.silent),
+    last = p.silent < Infinity ? t("live.unseen.last", { ago: seconds(p.silent) }) : "",
     says = [
       ...(p.as === "rec" ? [[t("live.rec"), t("live.rec.noBranch")]] : []),
       ...(mute
         ? [[t("live.mute", { ago: seconds(mute) }), t("live.mute.do", { name: p.viewer })]]
         : []),
-      ...(p.silent ? [] : troubles),
+      ...(!p.silent ? troubles : earlier ? [[t("live.unseen"), t("live.unseen.do"), last]] : []),
       ...(refusal ? [[t(refusal)]] : []),
     ];
-  document.body.classList.toggle("silent", mute > 0);
+  document.body.classList.toggle("silent", mute > 0 || p.silent > 0);
   const key = says.flat().join("\n"),
     box = $("banner");
   if (box.dataset.key === key) return;

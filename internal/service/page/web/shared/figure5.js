@@ -102,7 +102,7 @@ export class Figure5 extends Drawing {
     this.unit = 16;
     /** How a moment is written, if not in seconds. @type {((ms: number) => string)|null} */
     this.clock = null;
-    /** What is shown, if somebody else says so. @type {{from: number, to: number}|null} */
+    /** What is shown until somebody zooms, on a page that scrolls. @type {{from: number, to: number}|null} */
     this.span_ = null;
     this.at_ = -1;
     this.shown = "";
@@ -117,6 +117,8 @@ export class Figure5 extends Drawing {
     return this.at_ >= 0 ? this.at_ : (this.now_?.now ?? this.history_?.end ?? 0);
   }
   set now(at) {
+    const outside = at < this.from || at > this.from + this.reach;
+    if (!this.auto && outside && at !== this.at_) this.from = at - this.reach / 2;
     this.at_ = at;
     this.redraw();
   }
@@ -159,7 +161,7 @@ export class Figure5 extends Drawing {
       ) +
         em * 0.9,
     );
-    if (this.span_) {
+    if (this.span_ && this.auto) {
       this.from = this.span_.from;
       this.reach = Math.max(spanMin, this.span_.to - this.span_.from);
     } else if (this.auto) {
@@ -331,7 +333,8 @@ export class Figure5 extends Drawing {
         f = p.small * (nobody ? 0.82 : 1),
         bold = nobody ? 700 : 400,
         full = this.t(nobody ? "figure5.none" : "figure5.normal"),
-        space = (nobody ? x3 - x0 : x2 - x1) - 6;
+        seen = Math.max(x1, ...(h.gaps ?? []).map((g) => (g.to < lost ? this.edge(g.to) : 0))),
+        space = (nobody ? x3 - x0 : x2 - seen) - 6;
       const cut = full.indexOf(" ", full.length / 2 - 2),
         one = wide(full, f, bold) < space,
         two =
@@ -340,7 +343,7 @@ export class Figure5 extends Drawing {
           cut > 0 &&
           Math.max(wide(full.slice(0, cut), f, bold), wide(full.slice(cut), f, bold)) < space;
       const at = {
-        x: nobody ? (x0 + x3) / 2 : (x1 + x2) / 2,
+        x: nobody ? (x0 + x3) / 2 : (seen + x2) / 2,
         "font-size": f,
         class: nobody ? "v-barword v-on" : "v-barword",
         fill: nobody ? null : ink(a.term),
@@ -355,7 +358,7 @@ export class Figure5 extends Drawing {
     if (anew) this.tops.end();
   }
 
-  /** Covers the top row while nobody led, and all rows while nothing was seen. @param {History} h @param {ReturnType<Figure5["plan"]>} p */
+  /** Covers the top row while nobody led or nothing was seen. The other rows have what the servers recorded. @param {History} h @param {ReturnType<Figure5["plan"]>} p */
   drawGaps(h, p) {
     this.gaps.begin();
     for (const gap of h.gaps ?? []) {
@@ -363,7 +366,7 @@ export class Figure5 extends Drawing {
         width = this.edge(gap.to) - x;
       if (width <= 0) continue;
       const it = this.gaps.get(gap.as + gap.from),
-        height = gap.as === "unseen" ? p.marks - p.head - this.unit * 0.5 : p.top,
+        height = p.top,
         text = this.t("figure5." + gap.as);
       set(it.g, { class: "v-" + gap.as });
       set(it.rect, { x, y: p.head - 1, width, height: height + 2 });
@@ -574,7 +577,6 @@ export class Figure5 extends Drawing {
     this.from = Math.max(0, at - ((at - this.from) * span) / this.reach);
     this.reach = span;
     this.auto = false;
-    this.span_ = null;
     this.redraw();
   }
 
@@ -598,8 +600,11 @@ export class Figure5 extends Drawing {
       const [a, b] = [...fingers.values()];
       return { d: Math.max(20, Math.abs(a - b)), mid: (a + b) / 2 };
     };
+    let taps = false; // on a page that scrolls, a finger seeks only by a tap
+    svg.addEventListener("click", (e) => taps && px(e) > this.left && this.seek(this.at(px(e))));
     svg.addEventListener("pointerdown", (e) => {
-      if (e.button !== 0) return;
+      taps = e.pointerType !== "mouse" && !!this.span_;
+      if (e.button !== 0 || taps) return;
       fingers.set(e.pointerId, px(e));
       svg.setPointerCapture(e.pointerId);
       if (fingers.size === 1 && px(e) > this.left) this.seek(this.at(px(e)));
@@ -625,6 +630,7 @@ export class Figure5 extends Drawing {
     svg.addEventListener(
       "wheel",
       (e) => {
+        if (this.span_ && !e.ctrlKey && document.activeElement !== svg) return; // the page scrolls
         e.preventDefault();
         if (Math.abs(e.deltaX) > Math.abs(e.deltaY) || e.shiftKey) {
           this.from = Math.max(0, this.from + ((e.deltaX || e.deltaY) * this.reach) / this.sheet.w);

@@ -17,14 +17,16 @@
 /** How long frames are kept: all of them for the first, one a second for the second, in ms. */
 const fine = 60_000,
   keep = 600_000;
+/** The frames within so many ms of a pinned moment are kept for as long as it is pinned. */
+const around = 60_000;
 /** Events are drawn as messages for so long, and so long after they happened. */
 export const flying = 700;
 /** A member that was not heard for longer is not known any more. */
 export const oldAfter = 2000;
 /** For so long after a frame the cluster is drawn as it went on from there; later only as it was, since silence of the page tells nothing of the members. */
 export const lasting = 1000;
-/** A longer time between two frames was not seen. A recording keeps one frame a second. */
-const unseenAfter = 2500;
+/** A longer time between two frames was not seen, and an older answer says nothing of the present. A recording keeps one frame a second. */
+export const unseenAfter = 2500;
 const eventsMax = 4000,
   pointsMax = 3000,
   linesMax = 100_000,
@@ -42,7 +44,10 @@ const becomes = {
 
 /** Frames, events and what follows from them. */
 export class Reel {
-  constructor() {
+  /** @param {number} [kept] for how long frames are kept, in ms */
+  constructor(kept = keep) {
+    this.kept = kept;
+    this.pinned = -Infinity; // the moment that a paused page shows
     /** @type {Frame[]} */ this.frames = [];
     /** @type {Event[]} */ this.events = [];
     /** @type {Map<string, number>} the numbers that drawings know servers by, from 1 */ this.ids =
@@ -54,7 +59,7 @@ export class Reel {
     /** @type {Map<number, Point[]>} */ this.points = new Map();
     /** @type {Set<string>} */ this.known = new Set();
     /** @type {any[]} events whose members no frame has named yet */ this.early = [];
-    /** @type {import("./types.js").Gap[]} in order */ this.gaps = [];
+    /** @type {import("./types.js").Gap[]} the times without a leader, in order */ this.gaps = [];
     this.zero = 0; // the time of the first frame
     this.end = 0;
     this.n = 0;
@@ -97,6 +102,8 @@ export class Reel {
       const id = this.id(m.id);
       this.names.set(id, String(m.name || m.look?.status.name || m.id));
       this.clocks.set(m.id, m.clock_ms || 0);
+      // A server that was not asked for a while, or was frozen, first repeats the answers that it had then.
+      if (!m.trouble && m.age_ms > unseenAfter) Object.assign(m, { look: undefined, age_ms: -1 });
     }
     if (fresh.length) this.short = shortened(this.names);
     if (fresh.length) this.tell(this.early.splice(0));
@@ -110,18 +117,13 @@ export class Reel {
     this.thin();
   }
 
-  /** Records the time between two frames if it was not seen, or had no leader. @param {Frame} a @param {Frame} b */
+  /** Records what the time between two frames means: the roles are lost, or nobody led. @param {Frame} a @param {Frame} b */
   noteGap(a, b) {
     const led = (/** @type {Frame} */ f) =>
       f.members.some((m) => !m.trouble && m.look?.status.leader?.name && !m.look.status.fault);
-    const unseen = b.at - a.at > unseenAfter,
-      last = this.gaps.at(-1);
-    if (unseen) {
-      this.gaps.push({ from: a.at, to: b.at, as: "unseen" });
-      for (const [id, all] of this.points)
-        this.point(id, { at: a.at, as: "unknown", term: all.at(-1)?.term ?? 0 });
-    } else if (led(a) || led(b)) return;
-    else {
+    const last = this.gaps.at(-1);
+    if (b.at - a.at > unseenAfter) for (const id of this.points.keys()) this.lose(id, a.at);
+    else if (!led(a) && !led(b)) {
       if (last?.as === "leaderless" && last.to === a.at) last.to = b.at;
       else this.gaps.push({ from: a.at, to: b.at, as: "leaderless" });
       // A frame repeats the last words of a silent leader for a while, so the gap may have begun earlier.
@@ -129,7 +131,20 @@ export class Reel {
         since = Math.max(this.ledUntil(), this.gaps.at(-2)?.to ?? 0, a.at - unseenAfter);
       gap.from = Math.min(gap.from, since);
     }
-    if (this.gaps[0].to < b.at - keep) this.gaps.shift();
+  }
+
+  /** Records that nothing is known of a server from a moment on. @param {number} id @param {number} at */
+  lose(id, at) {
+    const last = this.points.get(id)?.findLast((p) => p.at <= at);
+    if (last) this.point(id, { at, as: "unknown", term: last.term });
+  }
+
+  /** Returns the last sign of life of a server before a moment. @param {number} id @param {number} at */
+  lastSign(id, at) {
+    const f = this.frames.findLast((f) => f.at <= at),
+      m = f?.members.find((m) => m.look && this.id(m.id) === id),
+      event = this.events.findLast((e) => e.node === id && e.at <= at);
+    return Math.max(f && m ? f.at - m.age_ms : 0, event?.at ?? 0);
   }
 
   /** When the last leader was last seen as such; Infinity if one still is, or none was. */
@@ -143,15 +158,17 @@ export class Reel {
 
   /** Drops what is old: a frame a second is left of what is older than a minute. */
   thin() {
-    const f = this.frames;
-    let k = 0;
-    while (k < f.length && f[k].at < this.end - keep) k++;
-    if (k > 50) {
-      f.splice(0, k);
+    const wanted = (/** @type {number} */ from, to = from) =>
+      to >= this.end - this.kept || (to >= this.pinned - around && from <= this.pinned + around);
+    const left = this.frames.filter((x) => wanted(x.at));
+    if (this.frames.length - left.length > 50) {
+      this.frames = left;
+      this.gaps = this.gaps.filter((g) => wanted(g.from, g.to));
       this.forget();
     }
-    const edge = f.findIndex((x) => x.at >= this.end - fine);
-    if (edge > 1 && f[edge - 1].at - f[edge - 2].at < 900) f.splice(edge - 1, 1);
+    const f = this.frames,
+      k = f.findIndex((x) => x.at >= this.end - fine) - 1;
+    if (k > 0 && f[k].at - f[k - 1].at < 900 && f[k] !== this.frame(this.pinned)) f.splice(k, 1);
   }
 
   /** Forgets servers that left the cluster, once no frame and no event names them. */
@@ -198,6 +215,9 @@ export class Reel {
         key: String(e.id),
         said: String(e.text ?? ""),
       };
+      // A process does not record its own end, and a gap hides what a server has recorded.
+      if (h.kind === "started" || h.kind === "gap") this.lose(node, this.lastSign(node, at));
+      if (h.kind === "started") this.point(node, { at: at - 1, as: "down", term: h.term });
       late ||= this.events.length > 0 && at < this.events[this.events.length - 1].at;
       this.events.push(h);
       const as = becomes[h.kind];
@@ -229,7 +249,7 @@ export class Reel {
     if (!s || (m.trouble && m.age_ms >= 1000)) {
       if (last?.as !== "unknown" && (!last || last.at < at))
         this.point(id, {
-          at: s ? Math.max(since, last ? last.at : 0) : at,
+          at: s || last ? Math.max(s ? since : this.lastSign(id, at), last?.at ?? 0) : at,
           as: "unknown",
           term: s?.term ?? 0,
         });
@@ -248,7 +268,7 @@ export class Reel {
     );
   }
 
-  /** The newest frame that was made at that time or before. @param {number} at */
+  /** The newest frame that was made at that time or before; before the first, one without answers. @param {number} at @returns {Frame} */
   frame(at) {
     let lo = 0,
       hi = this.frames.length;
@@ -257,7 +277,15 @@ export class Reel {
       if (this.frames[mid].at <= at) lo = mid + 1;
       else hi = mid;
     }
-    return this.frames[Math.max(0, lo - 1)];
+    const blank = (/** @type {any} */ m) => ({ id: m.id, name: m.name, age_ms: -1 });
+    return this.frames[lo - 1] ?? { at, members: this.frames[0]?.members.map(blank) ?? [] };
+  }
+
+  /** The age of the oldest answer that stands for a moment, in ms; Infinity before the first frame. @param {number} at */
+  staleness(at) {
+    const f = this.frame(at),
+      ages = f.members.map((m) => (m.trouble ? 0 : m.age_ms));
+    return at >= this.frames[0]?.at ? at - f.at + Math.max(0, ...ages) : Infinity;
   }
 
   /**
@@ -487,7 +515,7 @@ export class Reel {
   /** Entries committed a second, lately. @param {number} at */
   rate(at) {
     const now = this.frame(at),
-      then = this.frame(at - 3000),
+      then = this.frame(Math.max(at - 3000, this.frames[0].at)),
       commit = (/** @type {Frame} */ f) =>
         f.members.reduce((c, m) => Math.max(c, m.look?.status.commit ?? 0), 0);
     return now && then && now !== then
@@ -596,8 +624,19 @@ export class Reel {
     return all;
   }
 
-  /** What Figure 5 draws. @returns {History} */
   get history() {
+    return this.historyUpTo(this.end);
+  }
+
+  /** What Figure 5 draws. All time without frames is a gap. @param {number} now the present @returns {History} */
+  historyUpTo(now) {
+    const times = [0, ...this.frames.map((f) => f.at), now],
+      last = times[times.length - 2],
+      silent = now - last > unseenAfter,
+      gaps = [...this.gaps];
+    times.forEach((to, k) => {
+      if (to - times[k - 1] > unseenAfter) gaps.push({ from: times[k - 1], to, as: "unseen" });
+    });
     const rows = [...this.names]
       .sort((a, b) => a[0] - b[0])
       .map(([id]) => {
@@ -607,11 +646,11 @@ export class Reel {
         const stretches = points
           .map((p, k) => ({
             from: p.at,
-            to: points[k + 1]?.at ?? Infinity,
+            to: points[k + 1]?.at ?? (silent ? last : Infinity),
             as: /** @type {Stretch["as"]} */ (p.as),
             term: p.term,
           }))
-          .filter((s) => s.to > s.from && s.to > this.end - keep);
+          .filter((s) => s.to > s.from && s.to > times[1] - keep);
         return { id, name: this.name(id), stretches };
       });
     const marks = this.events
@@ -621,14 +660,7 @@ export class Reel {
         what: e.kind === "started" ? "restart" : "transfer",
         text: this.name(e.node),
       }));
-    return { rows, marks, gaps: this.gaps, end: this.end };
-  }
-
-  /** The history until the present. @param {number} now @param {boolean} silent whether frames are missing @returns {History} */
-  historyUpTo(now, silent) {
-    const h = this.history;
-    if (!silent) return { ...h, end: Math.min(now, this.end + lasting) };
-    return { ...h, end: now, gaps: [...this.gaps, { from: this.end, to: now, as: "unseen" }] };
+    return { rows, marks, gaps, end: silent ? now : Math.min(now, last + lasting) };
   }
 
   /** A time as the clock on the wall had it. @param {number} at */
@@ -738,7 +770,7 @@ export class Recording {
       throw new Error("live.rec.notOne");
     }
     if (first?.[head] !== 1) throw new Error("live.rec.notOne");
-    const reel = new Reel();
+    const reel = new Reel(Infinity);
     let cut = false;
     for (const line of lines.slice(1, linesMax)) {
       if (!line) continue;
@@ -753,6 +785,7 @@ export class Recording {
       if (Array.isArray(x.events)) reel.tell(x.events);
     }
     if (!reel.frames.length) throw new Error("live.rec.empty");
+    if (first.silent_ms > 0 && !cut) reel.end += Number(first.silent_ms);
     const recording = new Recording(reel, String(first.viewer ?? ""));
     recording.cut = cut;
     return recording;
@@ -763,13 +796,16 @@ export class Recording {
  * The lines of a recording: frames as they are kept, and all events.
  * @param {Reel} reel
  * @param {string} viewer
+ * @param {number} [now] the present, which is later than the last frame if the page hears nobody
  * @returns {string[]}
  */
-export function lines(reel, viewer) {
+export function lines(reel, viewer, now = reel.end) {
   const hex = new Map([...reel.ids].map(([h, id]) => [id, h]));
   const named = (/** @type {number} */ id) =>
     id ? { id: hex.get(id), name: reel.full(id) } : undefined;
-  const out = [JSON.stringify({ [head]: 1, viewer, saved: new Date() })];
+  const silence = Math.round(now - (reel.frames.at(-1)?.at ?? now)),
+    silent_ms = silence > lasting ? silence : 0;
+  const out = [JSON.stringify({ [head]: 1, viewer, saved: new Date(), silent_ms })];
   for (const f of reel.frames)
     out.push(JSON.stringify({ frame: { at: reel.wall(f.at), members: f.members } }));
   out.push(

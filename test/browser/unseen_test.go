@@ -1,0 +1,236 @@
+//go:build browser
+
+package browser
+
+import (
+	_ "embed"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chromedp/chromedp/kb"
+
+	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
+	"veche/internal/service/api"
+)
+
+//go:embed testdata/claims.js
+var claims string
+
+// claim is what the dashboard says of a moment within one second.
+type claim struct {
+	Second          int64
+	Healthy, Normal bool
+	Verdict         string
+}
+
+// outage is a time in which no majority has run.
+type outage struct{ from, to time.Time }
+
+// witness knows the outages of a cluster, and compares a dashboard with them.
+type witness struct {
+	b       *tab
+	outages []outage
+	// The moments that were checked: those late in an outage, and those that were called healthy.
+	late, healthy int
+}
+
+// begin and end mark an outage. It lasts for longer than the test until it is ended.
+func (w *witness) begin() { w.outages = append(w.outages, outage{time.Now(), time.Now().Add(testMax)}) }
+func (w *witness) end()   { w.outages[len(w.outages)-1].to = time.Now() }
+
+// check fails if the page calls a moment healthy at which there had been no majority for staleMax.
+func (w *witness) check(view string) {
+	w.b.t.Helper()
+	w.b.until(`document.getElementById("figure5").history`, `"nothing is drawn"`)
+	for _, c := range js[[]claim](w.b, "("+claims+"\n)()") {
+		at := time.Unix(c.Second, 0)
+		within := func(o outage) bool { return at.After(o.from.Add(staleMax)) && at.Add(time.Second).Before(o.to) }
+		if c.Healthy && c.Normal {
+			w.healthy++
+		}
+		if k := slices.IndexFunc(w.outages, within); k >= 0 {
+			if w.late++; c.Healthy || c.Normal {
+				w.b.t.Fatalf("%s: %v into an outage, the page claims %+v", view, at.Sub(w.outages[k].from), c)
+			}
+		}
+	}
+}
+
+// Goal: no view calls a moment healthy at which there was no quorum for 3 s. Method: kill a majority and start it again,
+// while a reader opens, reloads, leaves, pauses and saves the page at random times. After each act, every moment of
+// the page is visited, and at the end every moment of each recording.
+func TestDashboard_CallsNoOutageHealthy(t *testing.T) {
+	const rounds, acts = 3, 5
+	dice := rand.New(rand.NewPCG(testenv.Seed(t), 0))
+	c, b := steady().Processes(t, members), open(t)
+	w := &witness{b: b}
+	var recordings []string
+	var here *testbed.Member // nil while no page is open
+	read := func() {
+		for range acts {
+			c.Pass(time.Duration(600+dice.IntN(1400)) * time.Millisecond)
+			act, m := []string{"open", "reload", "leave", "pause", "save"}[dice.IntN(5)], c.Members[dice.IntN(members)]
+			switch {
+			case (act == "open" || here == nil) && m.Runs():
+				here = m
+				b.visit("http://" + here.HTTPAddr() + "/")
+			case here == nil:
+				continue
+			case act == "reload" && here.Runs():
+				b.visit("http://" + here.HTTPAddr() + "/")
+			case act == "leave":
+				here = nil
+				b.visit("about:blank")
+				continue
+			case act == "pause":
+				b.press("#badge")
+			case act == "save":
+				recordings = append(recordings, b.save())
+			}
+			w.check(act + " at " + here.Name)
+		}
+	}
+	for range rounds {
+		c.Settle()
+		read()
+		victims := dice.Perm(members)[:2+dice.IntN(2)]
+		for _, k := range victims {
+			c.Members[k].Kill()
+		}
+		w.begin()
+		read()
+		w.end()
+		for _, k := range victims {
+			c.Members[k].Start()
+		}
+	}
+	c.Settle()
+	b.visit("http://" + c.Members[0].HTTPAddr() + "/")
+	b.awaitHealth("good")
+	w.check("the last page")
+	for k, recording := range append(recordings, b.save()) {
+		b.visit("http://" + c.Members[0].HTTPAddr() + "/replay.html")
+		b.mustSay("#badge", "open a recording")
+		b.load(recording)
+		w.check(fmt.Sprint("recording ", k))
+	}
+	t.Logf("%d moments late in an outage, %d healthy ones, %d recordings", w.late, w.healthy, len(recordings)+1)
+	if w.late == 0 || w.healthy == 0 {
+		t.Error("the page has not shown both kinds of moments")
+	}
+}
+
+// Goal: a page that is opened after an outage invents nothing of it, and dates the restarts rightly. Method: its server
+// remembers the leader from an earlier page; the leader and another server are down while no page is open.
+func TestDashboard_OpenedAfterAnOutage(t *testing.T) {
+	c, b := steady().Processes(t, members), open(t)
+	leader := c.Leader()
+	here, w := c.Others(leader)[0], &witness{b: b}
+	b.visit("http://" + here.HTTPAddr() + "/")
+	b.mustSay("#elections", leader.Name)
+	b.visit("about:blank")
+	for _, m := range c.Others(here) {
+		m.Kill()
+	}
+	w.begin()
+	c.Pass(2 * staleMax)
+	w.end()
+	for _, m := range c.Others(here) {
+		m.Start()
+	}
+	c.Settle()
+	opened := time.Now()
+	b.visit("http://" + here.HTTPAddr() + "/")
+	b.awaitHealth("good")
+	if w.check("the new page"); w.late == 0 {
+		t.Error("the page has no moment of the outage")
+	}
+	b.picture(artifacts(t), "after-outage", "light", 1400)
+	const led = `(f => f.history.rows.find(r => r.name === %q).stretches.find(s => s.as === "leader").to - f.now + Date.now())`
+	if until := js[float64](b, fmt.Sprintf(led+`(document.getElementById("figure5"))`, leader.Name)); int64(until) >
+		w.outages[0].from.Add(staleMax).UnixMilli() {
+		t.Errorf("the dead leader leads until %v", time.UnixMilli(int64(until)))
+	}
+
+	const restart = `[...document.querySelectorAll("#events li")].find(e => e.textContent.includes("has restarted"))`
+	b.until(restart, `document.getElementById("events").innerText`)
+	date := js[string](b, restart+`.firstChild.textContent`)
+	at, err := time.Parse("2006-01-02 15:04:05.000 -07:00", date)
+	if err != nil || !at.Before(opened) || at.Before(w.outages[0].to.Add(-time.Second)) {
+		t.Errorf("the restart is dated %s (%v); the page was opened at %v", date, err, opened)
+	}
+	js[bool](b, restart+`.click(), true`)
+	b.mustSay("#when", "^"+date[:len(time.DateTime)])
+	b.mustSay("#banner", "This moment was not seen")
+	if text := b.text("#health") + b.text("#members"); strings.Contains(text, "healthy") || strings.Contains(text, "leader") {
+		t.Errorf("of a moment before it was opened, the page says: %s", text)
+	}
+	b.picture(artifacts(t), "not-seen", "light", 1400)
+}
+
+// Goal: answers that a server has kept from an earlier page are not taken for the present, nor the first sight of a
+// member for its start. Method: stage them.
+func TestDashboard_IgnoresOldAnswers(t *testing.T) {
+	testenv.Parallel(t)
+	url, show := stagedPage(t)
+	show(scene(func(m []api.FrameMember) { m[0].AgeMS, m[2].AgeMS, m[3].AgeMS = 20_000, 20_000, 20_000 }))
+	b := open(t)
+	b.visit(url + "/")
+	b.awaitHealth("warn", "n1 has not answered yet", "2 of 5")
+	b.mustSay("#figure4", "n2")
+	if figure := b.text("#figure4"); strings.ContainsAny(figure, "×✕") {
+		t.Errorf("Figure 4 counts a start or shows a crash: %s", figure)
+	}
+}
+
+// Goal: a paused page keeps its moment for longer than its history, and shows what it has dropped as not seen. Method:
+// pause in term 4, and give the page twenty minutes of term 9 at once.
+func TestDashboard_KeepsThePausedMoment(t *testing.T) {
+	testenv.Parallel(t)
+	url, _ := stagedPage(t)
+	b := open(t)
+	b.visit(url + "/")
+	b.until(`document.getElementById("figure5").history?.end > 601_000`, `"too few frames"`)
+	b.press("#badge")
+	date := b.text("#when")
+	frames := js[int](b, `import("/web/shared/recording.js").then(({Reel}) => new Promise((done) => {
+		const add = Reel.prototype.add;
+		Reel.prototype.add = function (frame) {
+			Reel.prototype.add = () => {};
+			for (const m of frame.members) m.look.status.term = 9;
+			for (let k = 0; k < 6000; k++) add.call(this, {...frame, at: new Date(Date.parse(frame.at) + 200 * k).toISOString()});
+			done(this.frames.length);
+		};
+	}))`)
+	b.until(`document.getElementById("figure5").history.gaps.some(g => g.from > 0 && g.to - g.from > 400_000)`, `"no gap"`)
+	if term := b.facts()["term"]; term != "4" || b.text("#when") != date || frames > 1200 {
+		t.Errorf("paused at %s, the page shows term %s at %s, and keeps %d frames", date, term, b.text("#when"), frames)
+	}
+}
+
+// Goal: a recording that was saved while the server was dead ends on that, in the dashboard and in the model.
+func TestDashboard_RecordsItsSilence(t *testing.T) {
+	c, b := steady().Processes(t, 1), open(t)
+	b.visit("http://" + c.Members[0].HTTPAddr() + "/")
+	b.awaitHealth("good")
+	c.Members[0].Kill()
+	b.mustSay("#banner", "heard nobody for")
+	recording := b.save()
+	b.load(recording)
+	b.mustSay("#verdict", "Recorded at")
+	js[bool](b, `document.querySelector("#figure5 svg").focus(), true`)
+	b.key(kb.End)
+	b.mustSay("#verdict", "health of the cluster is unknown")
+	b.mustSay("#banner", "This moment was not seen")
+
+	b, _ = openModel(t, "#s=free")
+	b.drop(recording)
+	b.until(`veche.run.recording`, `"no recording"`)
+	b.key(kb.End)
+	b.mustSay("#cluster", "last known")
+}
