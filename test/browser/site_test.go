@@ -61,6 +61,25 @@ func TestSite_LeadsToItsContent(t *testing.T) {
 	}
 }
 
+// Goal: the keyboard opens and closes the site's menu. Method: Tab until its button has the focus, then Enter and Space.
+func TestSite_MenuOpensByKeyboard(t *testing.T) {
+	testenv.Parallel(t)
+	b, site := open(t), serveSite(t)
+	b.size(390, 844)
+	b.visit(site + "/docs/README.html")
+	for tabs := 0; js[string](b, `document.activeElement.id`) != "mdbook-sidebar-toggle"; tabs++ {
+		if b.key(kb.Tab); tabs > 5 {
+			t.Fatal("Tab does not reach the menu's button")
+		}
+	}
+	const shown = `document.documentElement.classList.contains("sidebar-visible")`
+	b.until("!"+shown, `"the menu is open at first"`)
+	b.key(kb.Enter)
+	b.until(shown, `"the menu is closed"`)
+	b.key(" ")
+	b.until("!"+shown, `"the menu stays open"`)
+}
+
 // Goal: axe-core finds no serious fault on the model, the dashboard and the site, in light and in dark mode.
 func TestPages_AreAccessible(t *testing.T) {
 	axe, err := os.ReadFile(os.Getenv("AXE_CORE"))

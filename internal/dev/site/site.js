@@ -25,9 +25,15 @@
   skip.href = "#content";
   skip.textContent = "Skip to the content";
   document.body.prepend(skip);
-  document
-    .getElementById("mdbook-sidebar-toggle")
-    ?.setAttribute("role", "button");
+  // The menu's button is a label, which the keyboard does not reach by itself.
+  const menu = document.getElementById("mdbook-sidebar-toggle");
+  menu?.setAttribute("role", "button");
+  menu?.setAttribute("tabindex", "0");
+  menu?.addEventListener("keydown", (e) => {
+    if (e.key !== "Enter" && e.key !== " ") return;
+    e.preventDefault();
+    menu.click();
+  });
   // Wide code and tables scroll, which the keyboard can do only with the focus.
   for (const box of main.querySelectorAll("pre > code, .table-wrapper"))
     if (box.scrollWidth > box.clientWidth) box.setAttribute("tabindex", "0");
