@@ -164,13 +164,18 @@ func TestFreePlay_RefusalHasAReason(t *testing.T) {
 	}
 }
 
-// Goal: a first visitor sees why each vote is granted, and no reason names a rule that is left out.
+// Goal: a first visitor sees the votes of the present election and why each is granted,
+// and no reason names a rule that is left out.
 func TestStory_TellsWhyAVoteIsGranted(t *testing.T) {
 	testenv.Parallel(t)
 	b, origin := openModel(t, "")
 	b.size(1440, 900)
-	b.runFor(2000)
-	b.mustSay("#events", `S\d votes for S\d in term 1: it has voted for no other, and S\d's log is not behind its own`)
+	b.runToBeat("asks")
+	b.mustSay("#events", `^[^\n]*\nS3 stands for election in term 2[^\n]*\s*$`)
+	b.runToBeat("elected")
+	b.until(`(list => [...list.querySelectorAll(".became_leader")].at(-1).getBoundingClientRect().bottom <=
+		list.getBoundingClientRect().bottom)(document.getElementById("events"))`, `"the last line is out of sight"`)
+	b.mustSay("#events", `S\d votes for S3 in term 2: it has voted for no other, and S\d's log is not behind its own`)
 	b.picture(artifacts(t), "first-votes", "light", 1440)
 	b.address("#s=two-masters-one-term")
 	b.runFor(2000)
@@ -178,7 +183,7 @@ func TestStory_TellsWhyAVoteIsGranted(t *testing.T) {
 	b.quietModel(origin)
 }
 
-// Goal: another run of a scene claims no time that was measured in the scene's own, and a story that cannot go on says
+// Goal: another run of a scene has facts in place of the scene's captions, and a story that cannot go on says
 // so in a sentence, and offers the way back.
 func TestStory_InAnotherRun(t *testing.T) {
 	testenv.Parallel(t)
@@ -188,7 +193,7 @@ func TestStory_InAnotherRun(t *testing.T) {
 	b.mustSay("#beat-text", "221 ms")
 	b.address("#s=master-crash&seed=5")
 	b.runToBeat("leader")
-	b.mustSay("#beat-text", `^S3 has a majority and leads\.\D*$`)
+	b.mustSay("#beat-text", `^This is not the scene’s own run.* S3 leads term 2\. Last event: S3 LEADS term 2\D*$`)
 
 	b.address("#s=master-crash")
 	b.press("#lab")
@@ -197,7 +202,7 @@ func TestStory_InAnotherRun(t *testing.T) {
 	b.choose("#box", "Run it")
 	b.until(`veche.run.state.without.length`, `location.hash`)
 	b.runFor(20_000)
-	b.mustSay("#beat-text", `^With these rules and random numbers, the story does not go as it is told\.[^;]*$`)
+	b.mustSay("#beat-text", `^With these rules and random numbers, the story cannot go on\.[^;]*$`)
 	b.choose("#tries", "The scene as it is told")
 	b.until(`!veche.run.state.without.length && !veche.run.state.failed`, `location.hash`)
 	b.quietModel(origin)
@@ -237,9 +242,11 @@ func TestLink_OpensABranchWhole(t *testing.T) {
 func TestPhone_InLandscape(t *testing.T) {
 	testenv.Parallel(t)
 	b, _ := openModel(t, "#s=two-masters")
-	b.size(844, 390)
 	b.runToBeat("reads")
 	const cluster = `document.getElementById("cluster")`
-	b.until(cluster+`.clientHeight >= 280 && `+cluster+`.textContent.includes("C4")`,
-		cluster+`.clientHeight + `+cluster+`.textContent`)
+	for _, size := range [][2]int64{{844, 390}, {915, 412}} {
+		b.size(size[0], size[1])
+		b.until(cluster+`.clientHeight >= 280 && `+cluster+`.textContent.includes("C4")`,
+			cluster+`.clientHeight + `+cluster+`.textContent`)
+	}
 }

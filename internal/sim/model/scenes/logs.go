@@ -24,16 +24,17 @@ const figure8 = `
 // waits for timeouts.
 const figure8Logs = "election 150ms 300ms; heartbeat 50ms; wire 12ms 12ms; append-bytes 1; fast off; disk S1 S2 S3 S4 S5 term 1 log 1"
 
-// figure7Logs are those of the paper: S1 is its leader, S2 to S7 are a to f.
+// figure7Logs are those of the paper: S1 is its leader, S2 to S7 are a to f. All know of term 7, so that
+// only the logs decide the votes.
 const figure7Logs = eyes + `
 	nodes 7
 	disk S1 term 7 log 1 1 1 4 4 5 5 6 6 6
-	disk S2 term 6 log 1 1 1 4 4 5 5 6 6
-	disk S3 term 4 log 1 1 1 4
-	disk S4 term 6 log 1 1 1 4 4 5 5 6 6 6 6
+	disk S2 term 7 log 1 1 1 4 4 5 5 6 6
+	disk S3 term 7 log 1 1 1 4
+	disk S4 term 7 log 1 1 1 4 4 5 5 6 6 6 6
 	disk S5 term 7 log 1 1 1 4 4 5 5 6 6 6 7 7
-	disk S6 term 4 log 1 1 1 4 4 4 4
-	disk S7 term 3 log 1 1 1 2 2 2 3 3 3 3 3
+	disk S6 term 7 log 1 1 1 4 4 4 4
+	disk S7 term 7 log 1 1 1 2 2 2 3 3 3 3 3
 `
 
 // logs is how logs part, and become equal again.
@@ -58,8 +59,8 @@ var logs = []plot{
 		`,
 		ends: "leader S1; term S7 8; log S7 1 1 1 4 4 5 5 6 6 6 8 8",
 		tries: `
-			longest at seven: draw S5 20ms
-			shortest at seven: draw S3 20ms
+			longest at seven: draw S5 160ms; draw S1 290ms
+			shortest at seven: draw S3 160ms; draw S1 210ms
 			dies at falls-out: crash S1
 		`,
 	},

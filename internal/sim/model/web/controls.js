@@ -7,6 +7,9 @@ import { link } from "./links.js";
 
 const { t } = words;
 
+/** Whether there is room for one panel only, as in model.css. */
+const narrow = matchMedia("(max-width: 899px), (max-height: 500px)");
+
 /** @returns {HTMLElement[]} */
 const panels = () =>
   [...document.querySelectorAll(".panel")].map((p) => /** @type {HTMLElement} */ (p));
@@ -139,7 +142,7 @@ export class Panels {
         easy && !document.querySelector(`.came[data-panel=${id}]`);
     root.toggle("easy", easy);
     if (lacks(this.tab)) this.tab = "cluster";
-    $("cluster").toggleAttribute("plain", innerWidth < 900 || easy || root.contains("talk"));
+    $("cluster").toggleAttribute("plain", narrow.matches || easy || root.contains("talk"));
     $("cluster").toggleAttribute("termless", lacks("figure5"));
     $("cluster").toggleAttribute("logless", lacks("logs"));
     document.body.classList.toggle("full", this.alone !== "");

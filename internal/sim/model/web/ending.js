@@ -9,7 +9,7 @@ import { telling } from "./story.js";
 
 /** The buttons at the end of a scene. @param {import("./model.js").Model} m @returns {Promise<HTMLElement[]>} */
 export async function ending(m) {
-  const own = m.info?.tries.find((x) => x.beat !== m.state.beat),
+  const own = m.own() && m.info?.tries.find((x) => x.beat !== m.state.beat),
     lead = chief(m.state),
     next = after(m.link.scene, m.scenes),
     parts = [];

@@ -31,7 +31,10 @@ export async function labBox(without, play) {
       value: r.name,
     });
     boxes.push(input);
-    const breaks = r.breaks.map(promise).join(", ");
+    // No mark stands for liveness, which a run of finite length cannot break.
+    const breaks = r.breaks.includes("Liveness")
+      ? t("ui.lab.safe")
+      : t("ui.lab.breaks", { breaks: r.breaks.map(promise).join(", ") });
     const key = "rule." + r.name;
     return el(
       "label",
@@ -44,7 +47,7 @@ export async function labBox(without, play) {
         " ",
         t(key),
         el("small", {}, t(key + ".without")),
-        el("small", {}, breaks && t("ui.lab.breaks", { breaks })),
+        el("small", {}, breaks),
       ),
       r.scene
         ? el(

@@ -100,11 +100,17 @@ export class Model {
     return beats.length > 0 && beat !== beats.at(-1) && !left && !failed;
   }
 
-  /** The caption of a beat. @param {string} beat @returns {string|undefined} */
-  caption(beat) {
-    const { seed, without } = this.link,
-      varied = seed !== null || without.length > 0 || this.run.branch.actions.length > 0;
-    return (varied && this.telling.varied?.[beat]) || this.telling.beats[beat];
+  /** Whether the run up to a moment is the one that the scene's texts were written for. @param {number} [at] ms */
+  own(at = this.state.now) {
+    const { seed, without } = this.link;
+    if (seed !== null || without.some((rule) => !this.info?.without.includes(rule))) return false;
+    return !this.run.branch.actions.some((a) => a.at <= at);
+  }
+
+  /** The caption of a beat; in another run, only its number. @param {string} beat @param {number} [at] ms */
+  caption(beat, at) {
+    const n = (this.info?.beats.indexOf(beat) ?? 0) + 1;
+    return this.own(at) || !n ? this.telling.beats[beat] : t("ui.step", { n });
   }
 
   /** Begins the scene again, with its own rules and random numbers. */
@@ -386,7 +392,7 @@ export class Model {
 
   /** @param {Happening} h @returns {string} */
   tell(h) {
-    if (h.what === "beat") return this.caption(h.text) ?? h.text;
+    if (h.what === "beat") return this.caption(h.text, h.at - 1e-6) ?? h.text;
     return words.say(h, (id) => this.state.servers.find((s) => s.id === id)?.name ?? "S" + id);
   }
 
@@ -619,10 +625,21 @@ export class Model {
     if (this.run.refuse?.()) return;
     this.pause();
     (await import("./lab.js")).labBox(this.state.without, (without, scene) =>
-      this.begin(
-        scene ? link({ scene, without }) : { ...this.link, without, actions: [], at: null },
-      ),
+      this.begin(scene ? link({ scene }) : this.withOnly(without)),
     );
+  }
+
+  /**
+   * Returns this run with exactly these rules left out. A scene that is about the lack of another rule gives way to
+   * the one that it varies.
+   * @param {string[]} rules @returns {Link}
+   */
+  withOnly(rules) {
+    let info = this.info;
+    while (info?.without.some((rule) => !rules.includes(rule)))
+      info = this.scenes.find((s) => s.id === info?.of);
+    const without = rules.filter((rule) => !info?.without.includes(rule));
+    return { ...this.link, scene: info?.id ?? "free", without, actions: [], at: null };
   }
 
   actMenu() {
@@ -690,10 +707,8 @@ else {
     get run() {
       return model.run;
     },
-    open: (
-      /** @type {string} */ scene,
-      /** @type {{seed?: number, lang?: string}} */ { seed, lang } = {},
-    ) => opened(link({ scene, seed: seed ?? null }), lang),
+    open: (/** @type {string} */ scene, /** @type {Partial<Link>} */ { lang, ...rest } = {}) =>
+      opened(link({ scene, ...rest }), lang),
     openFree: (
       /** @type {{nodes: number, seed: number, settings?: string[]}} */ {
         nodes,

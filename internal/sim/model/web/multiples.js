@@ -243,6 +243,7 @@ class Multiples {
       link({
         scene: lane.info.id,
         seed: this.model.link.seed,
+        without: this.model.link.without,
         at: this.model.state.now,
         lang: words.lang,
       }),

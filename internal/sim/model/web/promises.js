@@ -80,10 +80,10 @@ export class Promises extends Drawing {
     const key = words.lang + s.broken.map((b) => b.promise + b.how).join();
     if (key === this.shown) return;
     this.shown = key;
-    const how = new Map(s.broken.map((b) => [b.promise, words.breach(b.how)]));
+    const how = new Map(s.broken.map((b) => [b.promise, words.breach(b.promise, b.how)]));
     for (const b of s.broken)
       if (under[b.promise] && !how.has(under[b.promise]))
-        how.set(under[b.promise], words.breach(b.how));
+        how.set(under[b.promise], words.breach(b.promise, b.how));
     for (const { chip, name, short } of this.chips) {
       const bad = how.get(name),
         full = words.promise(name);

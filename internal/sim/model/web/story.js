@@ -8,8 +8,8 @@ import { chief } from "./run.js";
 
 const { t, has } = words;
 
-/** varied has the captions for another run of the scene, without the times that were measured in its own.
- * @typedef {{title: string, about: string, beats: Record<string, string>, notes: Record<string, string>, tries: Record<string, string>, varied?: Record<string, string>, spread?: string}} Telling */
+/** The texts of a scene. They are true only of its own run.
+ * @typedef {{title: string, about: string, beats: Record<string, string>, notes: Record<string, string>, tries: Record<string, string>, spread?: string}} Telling */
 
 /** Times slow enough to watch. */
 export const eyes = ["election 150ms 300ms", "heartbeat 50ms", "wire 10ms 15ms", "fast off"];
@@ -39,6 +39,9 @@ export function telling(id) {
 
 /** @typedef {import("../../web/shared/types.js").State} State */
 
+/** The kinds of happenings that the line tells in a run without captions. */
+const notable = /^(became_|committed|truncated|crashed|power_cut|paused|started|done|refused)/;
+
 export class Line {
   /** @param {import("./model.js").Model} m */
   constructor(m) {
@@ -53,7 +56,7 @@ export class Line {
     if (s.leaderless > 0 && s.now > s.leaderless)
       parts.push(t("ui.leaderless", { d: span(s.leaderless) }));
     if (s.stuck > 300) parts.push(t("ui.stuck", { d: span(s.stuck) }));
-    const lead = chief(s),
+    const lead = chief(s) ?? s.servers.find((v) => v.up && v.outgoing.length),
       names = (/** @type {number[]} */ ids) => ids.map((id) => "S" + id).join(" ");
     if (lead?.outgoing.length)
       parts.push(t("ui.joint", { old: names(lead.outgoing), next: names(lead.voters) }));
@@ -68,8 +71,11 @@ export class Line {
   /** The line that tells the beat. @param {State} s */
   show(s) {
     this.#gauge(s);
-    const b = this.m.run.branch;
+    const b = this.m.run.branch,
+      text = this.#text(s, b);
+    if ($("beat-text").textContent !== text) $("beat-text").textContent = text;
     const key = [
+      this.m.presenter && text,
       s.beat,
       s.left,
       s.ended,
@@ -86,14 +92,6 @@ export class Line {
     const n = beats.indexOf(s.beat) + 1;
     const free = this.m.link.scene === "free";
     $("beat-count").textContent = beats.length ? n + " / " + beats.length : "";
-    const text = s.failed
-      ? t("ui.failed")
-      : free
-        ? t("ui.free.hint")
-        : (this.m.caption(s.beat) ?? this.m.telling.about);
-    const own = b.actions.slice(b.own).map((a) => words.command(a.command));
-    $("beat-text").textContent =
-      s.left && !free && !s.failed ? t("ui.left", { what: own.slice(-2).join("; ") }) : text;
     this.m.panels.look(s.look);
     this.#tries(s, b);
     $("scene-title").textContent = free ? t("ui.free") : this.m.telling.title;
@@ -103,9 +101,39 @@ export class Line {
       title: this.m.telling.title,
       count: n + " / " + beats.length,
       text,
-      note: this.m.telling.notes[s.beat] ?? "",
+      note: (this.m.own() && this.m.telling.notes[s.beat]) || "",
       next: this.m.caption(beats[n]) ?? "",
     });
+  }
+
+  /** Returns the scene's caption in its own run, and otherwise what really happens. @param {State} s @param {Branch} b */
+  #text(s, b) {
+    const { m } = this,
+      free = m.link.scene === "free";
+    if (m.own() && !free && !s.failed) return m.caption(s.beat) ?? m.telling.about;
+    const what = b.actions
+      .slice(b.own)
+      .slice(-2)
+      .map((a) => words.command(a.command));
+    const why = free ? "ui.free.hint" : s.failed ? "ui.failed" : s.left ? "ui.left" : "ui.other";
+    const meanings = [...new Set(s.broken.map((x) => words.meaning(x.promise)))].join("; ");
+    return [
+      t(why, { what: what.join("; ") }),
+      ...(why === "ui.other" && !m.info?.beside.length ? this.#facts(s, b) : []),
+      ...(meanings ? [t("say.broken", { text: meanings }) + "."] : []),
+    ].join(" ");
+  }
+
+  /** Returns who leads and, in a pause, what has happened last. @param {State} s @param {Branch} b */
+  #facts(s, b) {
+    const last = b.happenings.findLast((h) => h.n < this.m.run.heard && notable.test(h.kind)),
+      leads = s.servers
+        .filter((v) => v.up && v.role === "leader")
+        .map((v) => t("ui.facts.leads", { name: v.name, term: v.term }));
+    return [
+      ...(leads.length ? leads : [t("ui.facts.nobody")]),
+      ...(last && !this.m.playing ? [t("ui.facts.last", { text: this.m.tell(last) })] : []),
+    ];
   }
 
   /** What may be tried at this beat. @param {State} s @param {Branch} b */
@@ -119,9 +147,9 @@ export class Line {
           "↩ " + t("ui.branch.back"),
         ),
       );
-    else if (s.failed)
+    else if (s.failed || (this.m.info && !this.m.own()))
       kids.push(el("button", { click: () => this.m.asTold() }, "↩ " + t("ui.failed.back")));
-    else if (!s.left) {
+    else {
       for (const x of this.m.info?.tries ?? []) {
         if (x.beat !== s.beat) continue;
         const e = el(
@@ -243,12 +271,13 @@ export class Story {
     for (; this.at < branch.happenings.length; this.at++)
       this.#add(branch.happenings[this.at], parts, beside);
     while (this.lines.length > shownMax) this.lines.shift()?.e.remove();
-    /** @type {HTMLElement|null} */
-    let current = null;
+    const past = this.lines.filter((l) => l.h.n < heard),
+      term = Math.max(0, ...past.map((l) => (l.h.kind === "became_candidate" ? l.h.term : 0)));
     for (const l of this.lines) {
       l.e.classList.toggle("later", l.h.n >= heard);
-      if (l.h.n < heard) current = l.e;
+      l.e.classList.toggle("earlier", l.h.term < term);
     }
+    const current = past.findLast((l) => l.e.offsetParent)?.e ?? null; // the simple view hides most
     if (current === this.current) return;
     this.current?.removeAttribute("aria-current");
     current?.setAttribute("aria-current", "true");

@@ -28,6 +28,7 @@ export async function wind(m, l) {
 /** Goes to a moment, unless another run is opened meanwhile. @param {Model} m @param {Run} run @param {number} at @param {number} all ms */
 async function goTo(m, run, at, all) {
   let said = "";
+  if (at === 0) run.on(0); // a run begins before the steps of its first moment
   for (let was = -1; run === m.run && !run.main.reached(at) && run.state.steps > was;) {
     was = run.state.steps;
     run.on(at, { wall: slice });

@@ -67,7 +67,7 @@ const paper = {
       in: 290,
       bend: 18,
       side: "up",
-      room: 21,
+      room: 17,
     },
     win: { from: "candidate", to: "leader", out: 308, in: 232, bend: 14, side: "up", room: 19 },
     discover: {
@@ -97,7 +97,7 @@ const steps = {
   "candidate>pre-candidate": "again",
   "candidate>candidate": "again",
   "candidate>follower": "discover",
-  "leader>follower": "higher",
+  "leader>follower": "resign",
 };
 
 /** For how long an arrow that fired is lit, in ms. */
@@ -107,16 +107,17 @@ const litFor = 350;
  * The arrows that a server took. In the paper a pre-candidate is still what it was
  * before: a follower, or a candidate whose election timed out.
  * @param {Stretch[]} list @param {boolean} code
+ * @param {string|null} role before the first stretch: "" if it was down, null if that is not known
  * @returns {{at: number, arrow: string}[]}
  */
-export function taken(list, code) {
+export function taken(list, code, role) {
   /** @type {{at: number, arrow: string}[]} */
   const all = [];
-  let role = "",
-    term = 0;
+  let term = 0;
   for (const x of list) {
     /** @type {string} */
     const as = x.as;
+    if (as === "unknown") role = null;
     if (as === "paused" || as === "unknown" || (!code && as === "pre-candidate" && role !== ""))
       continue;
     if (as === "down") {
@@ -125,12 +126,11 @@ export function taken(list, code) {
       continue;
     }
     const step = role + ">" + as;
-    const arrow =
-      !code && step === "follower>candidate"
-        ? "timeout"
-        : step === "candidate>candidate" && x.term === term
-          ? ""
-          : steps[step];
+    let arrow = steps[step];
+    if (!code && step === "follower>candidate") arrow = "timeout";
+    if (step === "candidate>candidate" && x.term === term) arrow = "";
+    // The paper has no arrow for a leader that steps down by itself.
+    if (!code && step === "leader>follower") arrow = x.term > term ? "higher" : "";
     if (arrow) all.push({ at: x.from, arrow });
     role = as;
     term = x.term;
@@ -232,7 +232,7 @@ export class Figure4 extends Drawing {
     const plan = this.code_ ? ours : paper,
       f = (this.f = clamp(
         Math.min(w / plan.size, (h * 50) / plan.size / 18.5),
-        Math.min(this.em * 0.6, 7),
+        Math.min(this.em * 0.6, this.code_ ? 7 : 9),
         this.em * (still ? 9 : 1.5),
       ));
     this.root.replaceChildren();
@@ -372,7 +372,13 @@ export class Figure4 extends Drawing {
     this.fired = key;
     this.upto = -1;
     this.fires = h.rows
-      .flatMap((r) => taken(r.stretches, this.code_).map((f) => ({ ...f, id: r.id, name: r.name })))
+      .flatMap((r) =>
+        taken(r.stretches, this.code_, h.gaps ? null : "").map((f) => ({
+          ...f,
+          id: r.id,
+          name: r.name,
+        })),
+      )
       .sort((a, b) => a.at - b.at);
   }
 
@@ -476,7 +482,10 @@ export class Figure4 extends Drawing {
           fill: gone ? null : this.sheet.fill(s.term),
           stroke: gone ? null : hue(s.term),
         });
-        write(chip.text, clip(s.name + (id ? "" : " ✕"), f, cell - f * 0.4, 700));
+        write(
+          chip.text,
+          clip(s.name + (id ? "" : being(s) === "unknown" ? " ?" : " ✕"), f, cell - f * 0.4, 700),
+        );
         set(chip.text, { y: f * 0.36, "font-size": f, fill: gone ? null : ink(s.term) });
       });
     }

@@ -5,7 +5,7 @@
 /** @typedef {import("./types.js").History} History */
 /** @typedef {SVGElement & {kept?: Record<string, Value>, said?: string, what?: Object}} Mark an element that remembers what it was given */
 /** @typedef {string|number|null|undefined} Value */
-/** @typedef {{t: (key: string, params?: Record<string, string|number>) => string, has: (key: string) => boolean, lang: string, rpc: (kind: string) => string, promise: (name: string) => string, because: (reason: string) => string, breach: (how: string) => string, num: (v: number, digits: number) => string}} Words */
+/** @typedef {{t: (key: string, params?: Record<string, string|number>) => string, has: (key: string) => boolean, lang: string, rpc: (kind: string) => string, promise: (name: string) => string, because: (reason: string) => string, breach: (name: string, how: string) => string, num: (v: number, digits: number) => string}} Words */
 
 const NS = "http://www.w3.org/2000/svg";
 

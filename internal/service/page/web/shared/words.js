@@ -100,11 +100,16 @@ function grounds(pre, p) {
   return ": " + (kept.join(t("why.and")) || t("why.none"));
 }
 
-/** How a promise was broken. The core tells that in English, so other languages get the servers that it names. @param {string} how */
-export function breach(how) {
-  if (lang === "en") return how;
-  const names = [...new Set(how.match(/\b[SC]\d+\b/g))];
-  return names.length ? t("say.concerns", { names: names.join(", ") }) : "";
+/** A promise's name as a part of a key. @param {string} name */
+const slug = (name) => name.toLowerCase().replace(/[^a-z]+/g, "-");
+
+/** What it means that a promise is broken, in plain words; "" until the lab's texts are there. @param {string} name */
+export const meaning = (name) => texts["breach." + slug(name)] ?? texts["breach.other"] ?? "";
+
+/** How a promise was broken. The core has the details in English, so other languages get the servers that it names. @param {string} name @param {string} how */
+export function breach(name, how) {
+  const details = lang === "en" ? how : [...new Set(how.match(/\b[SC]\d+\b/g))].join(", ");
+  return meaning(name) + (details ? ` (${details})` : "");
 }
 
 /**
@@ -139,9 +144,7 @@ export function say(h, name = (id) => "S" + id) {
     case "asked":
       return t("say.asked", { ...p, text: request(h.text) });
     case "broken":
-      return t("say.broken", {
-        text: [promise(h.kind), breach(h.text)].filter(Boolean).join(": "),
-      });
+      return t("say.broken", { text: promise(h.kind) + ": " + breach(h.kind, h.text) });
     case "beat":
       return h.text;
     case "answered":
@@ -166,7 +169,7 @@ export const because = (reason) =>
 
 /** What a promise is called; those without a name of their own keep the core's. @param {string} name */
 export const promise = (name) => {
-  const key = "promise." + name.toLowerCase().replace(/[^a-z]+/g, "-");
+  const key = "promise." + slug(name);
   return has(key) ? t(key) : name;
 };
 
