@@ -28,7 +28,8 @@ func TestModel_ServesUntilItIsTold(t *testing.T) {
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	go func() { _, _ = io.Copy(io.Discard, r) }() // whatever else it says
 	for host, want := range map[string]int{"": 200, "localhost": 200, "evil.example": http.StatusMisdirectedRequest} {
-		req, err := http.NewRequestWithContext(t.Context(), "GET", strings.TrimSuffix(url, "model")+"web/shared/files.js", nil)
+		script := strings.TrimSuffix(url, "model") + "web/shared/files.js"
+		req, err := http.NewRequestWithContext(t.Context(), "GET", script, nil)
 		if err != nil {
 			t.Fatal(err)
 		}

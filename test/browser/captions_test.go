@@ -150,7 +150,8 @@ func TestFigure4_TellsWhyALeaderStepsDown(t *testing.T) {
 	b.size(1440, 900)
 	const lit = `[...document.querySelectorAll("#figure4 .v-lit")].map(e => e.what.arrow).join()`
 	b.runToBeat("steps-down")
-	if arrows, caption := js[string](b, lit), b.text("#beat-text"); strings.Contains(arrows, "higher") || strings.Contains(caption, "ring") {
+	arrows, caption := js[string](b, lit), b.text("#beat-text")
+	if strings.Contains(arrows, "higher") || strings.Contains(caption, "ring") {
 		t.Errorf("%q is lit below %q", arrows, caption)
 	}
 	b.screen("steps-down")

@@ -53,8 +53,8 @@ func longNames(m []api.FrameMember) {
 	name := func(end string) string { return "scheduler.payments.production.eu-west-1-" + end }
 	change := api.MasterChange{AtMS: 1e12, Election: name("a"), To: name("b"), Token: 3, From: name("c"), Reason: "died"}
 	m[0].Look.MasterChanges = []api.MasterChange{change}
-	m[0].Look.Queues = []api.QueueReport{{Name: name("a"), Value: name("b"), Lease: "694d8f2a51c07b10", Token: 3, Waiting: 2,
-		Next: [3]string{name("c"), name("d")}, Master: true, SinceMS: 1e12, Ended: change}}
+	m[0].Look.Queues = []api.QueueReport{{Name: name("a"), Value: name("b"), Lease: "694d8f2a51c07b10", Token: 3,
+		Waiting: 2, Next: [3]string{name("c"), name("d")}, Master: true, SinceMS: 1e12, Ended: change}}
 }
 
 // Goal: on a phone, the dashboard scrolls by a swipe over any drawing, only a tap pauses it, its badge is then in
@@ -64,7 +64,8 @@ func TestDashboard_OnAPhone(t *testing.T) {
 	url, show := stagedPage(t)
 	show(scene(longNames))
 	b := open(t)
-	_, err := chromedp.Call(b.ctx, emulation.SetTouchEmulationEnabled, emulation.SetTouchEmulationEnabledParams{Enabled: true})
+	touch := emulation.SetTouchEmulationEnabledParams{Enabled: true}
+	_, err := chromedp.Call(b.ctx, emulation.SetTouchEmulationEnabled, touch)
 	testenv.Check(t, err)
 	b.visit(url + "/")
 	b.awaitHealth("good", "its process died")

@@ -61,7 +61,7 @@ func TestSite_LeadsToItsContent(t *testing.T) {
 	}
 }
 
-// Goal: the keyboard opens and closes the site's menu. Method: Tab until its button has the focus, then Enter and Space.
+// Goal: the keyboard opens and closes the site's menu. Method: Tab to its button, then Enter and Space.
 func TestSite_MenuOpensByKeyboard(t *testing.T) {
 	testenv.Parallel(t)
 	b, site := open(t), serveSite(t)

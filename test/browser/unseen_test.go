@@ -61,7 +61,7 @@ func (w *witness) check(view string) {
 	}
 }
 
-// Goal: no view calls a moment healthy at which there was no quorum for 3 s. Method: kill a majority and start it again,
+// Goal: no view calls a moment healthy at which there was no quorum for 3 s. Method: kill and restart a majority,
 // while a reader opens, reloads, leaves, pauses and saves the page at random times. After each act, every moment of
 // the page is visited, and at the end every moment of each recording.
 func TestDashboard_CallsNoOutageHealthy(t *testing.T) {
@@ -167,7 +167,8 @@ func TestDashboard_OpenedAfterAnOutage(t *testing.T) {
 	js[bool](b, restart+`.click(), true`)
 	b.mustSay("#when", "^"+date[:len(time.DateTime)])
 	b.mustSay("#banner", "This moment was not seen")
-	if text := b.text("#health") + b.text("#members"); strings.Contains(text, "healthy") || strings.Contains(text, "leader") {
+	text := b.text("#health") + b.text("#members")
+	if strings.Contains(text, "healthy") || strings.Contains(text, "leader") {
 		t.Errorf("of a moment before it was opened, the page says: %s", text)
 	}
 	b.picture(artifacts(t), "not-seen", "light", 1400)
@@ -209,7 +210,7 @@ func TestDashboard_KeepsThePausedMoment(t *testing.T) {
 	}))`)
 	b.until(`document.getElementById("figure5").history.gaps.some(g => g.from > 0 && g.to - g.from > 400_000)`, `"no gap"`)
 	if term := b.facts()["term"]; term != "4" || b.text("#when") != date || frames > 1200 {
-		t.Errorf("paused at %s, the page shows term %s at %s, and keeps %d frames", date, term, b.text("#when"), frames)
+		t.Errorf("paused at %s, it shows term %s at %s, of %d frames", date, term, b.text("#when"), frames)
 	}
 }
 

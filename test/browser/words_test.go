@@ -35,7 +35,8 @@ func TestWords_NoScriptSyntaxInWhatHappened(t *testing.T) {
 		"clock S1 x0.25":                         "Clock speed: S1, 0.25 times the true speed",
 		"put-bytes a 300 @S1 by C2":              "A client asks S1: write 300 bytes to a",
 	} {
-		if got := js[string](b, fmt.Sprintf(`import("/web/shared/words.js").then((w) => w.command(%q))`, command)); got != want {
+		got := js[string](b, fmt.Sprintf(`import("/web/shared/words.js").then((w) => w.command(%q))`, command))
+		if got != want {
 			t.Errorf("%q is told as %q, want %q", command, got, want)
 		}
 	}

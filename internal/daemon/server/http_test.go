@@ -185,7 +185,8 @@ func TestGuard_PanicEndsOneRequest(t *testing.T) {
 // Method: request its parts on both ports; package page tests their contents.
 func TestPage_SelfContained(t *testing.T) {
 	withRig(t, nil, func(t *testing.T, r *rig) {
-		for path, kind := range map[string]string{"/": "text/html", "/web/dashboard/live.js": "javascript", "/web/dashboard/live.css": "text/css", "/web/shared/icon.svg": "image/svg", "/cluster?once": "json"} {
+		for path, kind := range map[string]string{"/": "text/html", "/web/dashboard/live.js": "javascript",
+			"/web/dashboard/live.css": "text/css", "/web/shared/icon.svg": "image/svg", "/cluster?once": "json"} {
 			res, text := r.ask("GET", r.monitorURL(path), "")
 			if res.StatusCode != 200 || !strings.Contains(res.Header.Get("Content-Type"), kind) || text == "" {
 				t.Errorf("%s: %d %s", path, res.StatusCode, res.Header.Get("Content-Type"))

@@ -25,8 +25,10 @@ import (
 func small() fstest.MapFS {
 	files := fstest.MapFS{}
 	for name, text := range map[string]string{
-		dashboardPage:      "<!doctype html><p>live",
-		modelPage:          "<!doctype html><head><link rel=\"stylesheet\" href=\"web/m.css\"><link rel=\"icon\" href=\"web/icon.svg\"><script type=\"module\" src=\"web/model.js\"></script></head><body></body>",
+		dashboardPage: "<!doctype html><p>live",
+		modelPage: "<!doctype html><head><link rel=\"stylesheet\" href=\"web/m.css\">" +
+			"<link rel=\"icon\" href=\"web/icon.svg\">" +
+			"<script type=\"module\" src=\"web/model.js\"></script></head><body></body>",
 		"web/model.js":     "import {b} from \"./b.js\";\nimport \"./a.js\";\nb();\n",
 		"web/b.js":         "import {a} from \"../web/a.js\";\nexport const b = a;\n",
 		"web/a.js":         "export const a = () => 1; // </script>\n",
@@ -200,7 +202,8 @@ func TestSite_Whole(t *testing.T) {
 	if err := site(files, dir); err != nil {
 		t.Fatal(err)
 	}
-	for from, to := range map[string]string{modelPage: "index.html", "web/a.js": "web/a.js", modelFile: modelFile, "web/text/en.json": "web/text/en.json", dashboardPage: "replay.html"} {
+	for from, to := range map[string]string{modelPage: "index.html", "web/a.js": "web/a.js",
+		modelFile: modelFile, "web/text/en.json": "web/text/en.json", dashboardPage: "replay.html"} {
 		want, err := fs.ReadFile(files, from)
 		if err != nil {
 			t.Fatal(err)
@@ -242,7 +245,8 @@ func TestOneFile_HoldsEverything(t *testing.T) {
 	for _, m := range parts.Modules {
 		order = append(order, m[0])
 	}
-	if got := strings.Join(order, " "); got != "web/a.js web/b.js web/model.js" || parts.Start != "web/model.js" || len(parts.Files) != 2 || parts.Files[0][0] != "web/later.css" {
+	if got := strings.Join(order, " "); got != "web/a.js web/b.js web/model.js" || parts.Start != "web/model.js" ||
+		len(parts.Files) != 2 || parts.Files[0][0] != "web/later.css" {
 		t.Errorf("modules %s, start %s, files %v", got, parts.Start, parts.Files)
 	}
 	for _, s := range []string{`data-path="built/model.wasm.gz"`, `data-path="built/lab.wasm.gz"`, "<style>p{color:red}</style>", "data:image/svg+xml;base64,"} {
