@@ -71,8 +71,9 @@ func TestDashboard_OnAPhone(t *testing.T) {
 	b.awaitHealth("good", "its process died")
 	for _, width := range []int64{1280, 1000, 820, 390} {
 		b.picture(artifacts(t), fmt.Sprint("long-names-", width), "light", width)
-		if high := js[int](b, `document.querySelector("#queues td:nth-child(3)").offsetHeight`); high > 30 {
-			t.Errorf("at %d px, a date is %d px high", width, high)
+		if lines := js[int](b, `(r => (r.selectNodeContents(document.querySelector("#queues td:nth-child(3)")),
+			r.getClientRects().length))(new Range())`); lines != 1 {
+			t.Errorf("at %d px, a date has %d lines", width, lines)
 		}
 	}
 	b.size(390, 844)

@@ -62,7 +62,7 @@ func TestPage_KeepsTheReasonInTheRow(t *testing.T) {
 	b := open(t)
 	b.visit("http://" + c.Members[0].HTTPAddr() + "/")
 	b.mustSay("#changes", "lock/29")
-	b.mustSay("#queues tr", `(?s)^job\s+app2.*The term of app1 ended: \w`)
+	b.mustSay("#queues", `^job\s+app2.*\n.*The term of app1 ended: \w`)
 	if strings.Contains(b.text("#changes"), "master of job") {
 		t.Fatal("the locks have not displaced the change")
 	}

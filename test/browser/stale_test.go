@@ -62,7 +62,12 @@ func TestDashboard_ShowsNoStaleHealth(t *testing.T) {
 		{"cut off", func() { here.Cut(c.Others(here)...) }, c.Heal, false},
 	}
 	presses := map[string]func(){
-		"nothing": func() {}, "Space": func() { b.key(" ") }, "the left arrow": func() { b.key(kb.ArrowLeft) },
+		"nothing": func() {}, "Space": func() { b.key(" ") },
+		"the left arrow": func() {
+			b.until(`(f => f.now - f.history.gaps.find(g => !g.from).to > 1500)(document.getElementById("figure5"))`,
+				`"the second before was not seen"`)
+			b.key(kb.ArrowLeft)
+		},
 		"an election": func() { b.press("#elections li") },
 	}
 	for pressed, press := range presses {

@@ -204,7 +204,8 @@ func TestDashboard_KeepsThePausedMoment(t *testing.T) {
 		Reel.prototype.add = function (frame) {
 			Reel.prototype.add = () => {};
 			for (const m of frame.members) m.look.status.term = 9;
-			for (let k = 0; k < 6000; k++) add.call(this, {...frame, at: new Date(Date.parse(frame.at) + 200 * k).toISOString()});
+			for (let k = 0; k < 6000; k++)
+				add.call(this, {...frame, at: new Date(Date.parse(frame.at) + 200 * k).toISOString()});
 			done(this.frames.length);
 		};
 	}))`)

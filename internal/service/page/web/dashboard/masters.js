@@ -38,24 +38,26 @@ export function showMasters(look, led) {
     .trim();
   $("leased").textContent =
     t("live.leases.n", { n: look.leases }) + (look.queues_cut ? " " + t("live.leases.cut") : "");
-  while (body.childElementCount > all.length) body.lastElementChild.remove();
-  while (body.childElementCount < all.length)
-    body.append(
-      el("tr", {}, ...["", "", "", "n", "", "n", ""].map((className) => el("td", { className }))),
-    );
-  all.forEach((q, i) => {
-    const row = body.children[i],
-      since = q.since_ms ? dated(new Date(q.since_ms)) : "";
-    row.classList.toggle("rules", led && !!q.master);
-    [q.name, q.value ?? "", since, q.token ?? "", q.lease, q.waiting, successors(q)].forEach(
-      (x, k) => cell(row, k, x),
-    );
-    if (!q.ended) return row.children[7]?.remove();
-    if (!row.children[7]) row.append(el("td"));
-    const when = q.ended.at_ms ? dated(new Date(q.ended.at_ms)) + " " : "";
-    cell(row, 7, when + cause(q.ended)).className = q.ended.unplanned ? "why bad" : "why";
-  });
+  let k = 0;
+  /** Fills the next row. @param {string} kind @param {(string|number)[]} texts */
+  const add = (kind, texts) => {
+    const row = body.children[k++] ?? body.appendChild(el("tr"));
+    if (row.childElementCount !== texts.length)
+      row.replaceChildren(...(texts.length > 1 ? columns() : [el("td", { colSpan: 7 })]));
+    row.className = kind;
+    texts.forEach((x, i) => cell(row, i, x));
+  };
+  const date = (/** @type {number|undefined} */ ms) => (ms ? dated(new Date(ms)) : "");
+  for (const q of all) {
+    const holder = [q.name, q.value ?? "", date(q.since_ms), q.token ?? "", q.lease];
+    add(led && q.master ? "rules" : "", [...holder, q.waiting, successors(q)]);
+    if (q.ended)
+      add(q.ended.unplanned ? "why bad" : "why", [date(q.ended.at_ms) + " " + cause(q.ended)]);
+  }
+  while (body.childElementCount > k) body.lastElementChild.remove();
 }
+
+const columns = () => ["", "", "", "n", "", "n", ""].map((className) => el("td", { className }));
 
 /** The values of those that wait, oldest first; the keys of a lock have none. @param {Queue} q */
 function successors(q) {
