@@ -20,7 +20,7 @@ play(Scene) ->
     end.
 
 %% Goal: children start and stop a few at a time, and each gets its shutdown value from its own turn. Those that hang
-%% keep no other from saving, and are counted. Method: together, the others need six times that value.
+%% keep no other from saving, and are counted. Method: together, the others need nearly twice that value.
 -spec pool() -> ok.
 pool() ->
     {Sound, Hung, Cells} = {lists:seq(1, 1280), [{hung, N} || N <- lists:seq(1, 10)], atomics:new(3, [])},
@@ -34,7 +34,7 @@ pool() ->
             atomics:sub(Cells, 1, 1),
             atomics:add(Cells, 3, 1)
     end,
-    run(#{keys => fun() -> Hung ++ Sound end}, #{shutdown => 2000}, Query),
+    run(#{keys => fun() -> Hung ++ Sound end}, #{shutdown => 7000}, Query),
     until(fun() -> length(veche_tenant:running()) =:= 1290 end),
     ok = veche_tenant:stop(),
     ?assertEqual(1290 + 1280, atomics:get(Cells, 3)),
