@@ -139,7 +139,7 @@ func (c *clientTrial) mendLacks() string {
 	return manifest
 }
 
-// compareVersions checks that a stale write fails, and that a good one keeps the other fields.
+// compareVersions checks that a stale write fails, and that a good one changes only the roster and the spec.
 func (c *clientTrial) compareVersions(manifest string) {
 	mustConflict := func(stale *kube.Lease) {
 		c.Helper()
@@ -151,7 +151,7 @@ func (c *clientTrial) compareVersions(manifest string) {
 	stale := c.read()
 	c.write()
 	mustConflict(stale)
-	c.await("123bc", "get", "lease/123", "-o=jsonpath={.metadata.labels.*}{.metadata.annotations.a}{.spec.holderIdentity}")
+	c.await("123bh", "get", "lease/123", "-o=jsonpath={.metadata.labels.*}{.metadata.annotations.a}{.spec.holderIdentity}")
 	stale = c.read()
 	c.do("delete", "lease/123")
 	mustConflict(stale)
@@ -358,7 +358,7 @@ func (c *clientTrial) read() *kube.Lease {
 func (c *clientTrial) roster() roster.Roster {
 	c.serial++
 	voters := []roster.Voter{{ID: 7, Instance: c.client.Pod}}
-	return roster.Roster{Epoch: 7, Serial: c.serial, Voters: voters, TTL: 2, Revision: 50}
+	return roster.Roster{Epoch: 7, Serial: c.serial, Voters: voters, TTL: 2, Revision: 50, Timeout: 20_000, Holder: "h"}
 }
 
 // write writes a new roster, and reads it back.
