@@ -18,7 +18,7 @@ import (
 func TestErlang_SetScenes(t *testing.T) {
 	t.Parallel()
 	ebin := compileProbe(t, erlangApp)
-	for _, scene := range strings.Fields("pool table again broken idle once names") {
+	for _, scene := range strings.Fields("pool table again broken idle unknown once names") {
 		t.Run(scene, func(t *testing.T) {
 			newErlangProject(t).node("a", ebin, "{local, true}").is("veche_set_scenes:play("+scene+")", "ok")
 		})
@@ -35,6 +35,7 @@ func TestErlang_Sets(t *testing.T) {
 		for name, test := range map[string]func(setNodes){
 			"hand-over": setNodes.handOver, "balance": setNodes.balance, "crash": setNodes.crash,
 			"thaw": setNodes.thaw, "unconnected": setNodes.unconnected, "too large": setNodes.tooLarge,
+			"unreadable": setNodes.unreadable,
 		} {
 			t.Run(kind+"/"+name, func(t *testing.T) { test(newSetNodes(t, ebin, start(t).erlangSetting())) })
 		}
@@ -149,6 +150,17 @@ func (e setNodes) unconnected() {
 	a.unread = nil
 	b.is(`veche_tenant:stop()`, "ok")
 	a.printed(summary + "100")
+}
+
+// unreadable has a node start whose function keys fails. It takes no shard until that works.
+func (e setNodes) unreadable() {
+	a := e.run("a", "keys => fun() -> lists:seq(1, 100) end")
+	a.is(`veche_tenant:count_all(100)`, "[1]")
+	b := e.run("b", "keys => fun() -> persistent_term:get(table) end", a)
+	b.printed("the keys of tenants cannot be read")
+	b.is(`{maps:get(elections, veche:status()), veche_tenant:count_all(100)}`, "{[],[2]}")
+	b.is(`persistent_term:put(table, lists:seq(1, 100))`, "ok")
+	b.until(`veche_tenant:shards(tenants) =:= 16`)
 }
 
 // tooLarge has more keys than its TTL carries. Their children are not to be started, which is cheap.

@@ -1,7 +1,7 @@
 %% @doc Scenes with one set on one node, which test/clients plays with a real steward. Each returns `ok'.
 -module(veche_set_scenes).
 
--export([play/1, pool/0, table/0, again/0, broken/0, idle/0, once/0, names/0]).
+-export([play/1, pool/0, table/0, again/0, broken/0, idle/0, unknown/0, once/0, names/0]).
 -export([log/2, start_link/2, init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
 -include("veche_test.hrl").
@@ -122,6 +122,18 @@ idle() ->
     runs([a]),
     ?assertNot(veche_receipt:may_have_read(Receipt)),
     ?assertEqual({ok, []}, veche:keys(tenants)).
+
+%% Goal: with on_demand, the caller of a child that cannot start gets the reason, and each call tries it once.
+-spec unknown() -> ok.
+unknown() ->
+    Starts = counters:new(1, []),
+    Start = fun(Result) -> counters:add(Starts, 1, 1), Result end,
+    Child = fun(Result) -> #{id => Result, start => {erlang, apply, [Start, [Result]]}} end,
+    ok = veche_tenant:run(#{on_demand => true, child => Child}),
+    ?assertExit({{failed_to_start_child, unknown}, _}, veche:call({tenants, {error, unknown}}, hello, ?HANG)),
+    ?assertEqual({error, {failed_to_start_child, ignore}}, veche:await({tenants, ignore}, ?HANG)),
+    ok = veche_tenant:stop(),
+    ?assertEqual(2, counters:get(Starts, 1)).
 
 %% Goal: a request is never handled twice, whatever reason its handler exits with. One that a child has certainly
 %% missed may be repeated.
