@@ -34,14 +34,21 @@
 //
 // Closed connections start an election without a timeout, because a dying process closes its sockets. With leader
 // leases, as in the library, the death must be proven. One follower campaigns first, which avoids split votes
-// (heir.go). A fail-over then takes four round trips and two syncs, and veche bench failover times each step. A forged
-// TCP reset can cause a needless election, but cannot break the log.
+// (heir.go). A failover then takes four round trips and two syncs, and veche bench failover times each step. A
+// forged TCP reset can cause a needless election, but cannot break the log.
 //
 // The election timeout follows measured delays (delay.go). For some seconds after a delay, a silent leader is
 // therefore replaced later than usual.
 //
-// Real-time priority applies to the whole process, since in Go a goroutine is often woken by another thread. The
-// operator must turn it on, even for root, because under overload it stalls other programs.
+// A linearizable read takes as few messages as a majority needs (read_round.go). Reads that arrive during a round
+// share the next one. If every majority has a member with a round trip of 5 ms or more, they begin their own round
+// instead. That costs messages, and saves up to a round trip.
+//
+// A leader sends new entries without waiting for the commit of earlier ones. Waiting would make larger batches, and
+// save CPU time under load. But it would add half a round trip to the average write.
+//
+// Large entries are sent again only once they are known to be lost (resend.go). A real loss therefore costs one more
+// round trip.
 //
 // A member whose disk may have forgotten something does not count towards a majority until a leader has repaired it
 // (admission.go). Its vote counts only in an election on which all members agree. So three servers stop serving if one

@@ -72,23 +72,17 @@
 // the first large write after a pause then takes a few more round trips. On Linux, sysctl
 // net.ipv4.tcp_slow_start_after_idle=0 avoids that.
 //
-// A linearizable read takes as few messages as a majority needs (raft/read_round.go). Reads that arrive during a round
-// share the next one. If every majority has a member with a round trip of 5 ms or more, they begin their own round
-// instead. That costs messages, and saves up to a round trip.
-//
 // Waking a thread costs more than handling a small message. So the goroutine that has read a message also processes
 // it, and writes the reply (host/host_turn.go, prompt.go).
-//
-// A leader sends new entries without waiting for the commit of earlier ones. Waiting would make larger batches, and
-// save CPU time under load. But it would add half a round trip to the average write.
-//
-// Large entries are sent again only once they are known to be lost (raft/resend.go). A real loss therefore costs one
-// more round trip.
 //
 // A crash is noticed without a timeout. On Linux, each server has idle connections, called *life lanes*, which the
 // kernel closes first when the process dies (life.go). Their end proves a death only if no proxy is in between, which
 // the servers find out for each connection (internal/sys/network). There is no flag to declare that a path has no
 // proxy, since it would become wrong when the network changes.
+//
+// The library's programs are tied to the threads that hold its life lanes (life_files_linux.go). A tie among the
+// ordinary files would act only after Linux has freed the memory, when the next job already runs. There is room for
+// about 250 programs at once. With more, the next leader waits for the leader lease.
 //
 // A stalled connection gets a second one. TCP doubles its pauses, so a loss of packets for 0.9 s silences a connection
 // for 1.6 s. That would end a master's term at the default TTL. So members (stall.go) and stewards

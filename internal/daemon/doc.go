@@ -20,6 +20,10 @@
 //
 // A restored majority waits 2 s for the other members, and serves the newest of its files. If one of that first
 // majority is lost before another member has joined, a latecomer cannot join; the operator must start the lost
-// member, or recover a survivor. Servers and restores may delete the folder values, files that end in .tmp, and
-// files with Veche's own names in a data directory.
+// member, or recover a survivor.
+//
+// # Real-time priority
+//
+// Real-time priority applies to the whole process (realtime_linux.go), since in Go a goroutine is often woken by
+// another thread. The operator must turn it on, even for root, because under overload it stalls other programs.
 package daemon

@@ -86,6 +86,4 @@
 //
 // Large transfers wait for their budget of memory, and are aborted only if they stall. The memory of an aborted
 // transfer goes to the newest waiter, since older waiters may have stalled too.
-//
-// One goroutine serves all watchers, and encodes each event once (package watch).
 package service

@@ -25,4 +25,7 @@
 //   - The entries after damage in a log: the vote is certain, and there are other voters to fetch them from.
 //   - Snapshots that contain a skipped entry: the cluster's configuration names the entry.
 //   - The keys of a name, by veche certs revoke: the revocation is stored.
+//
+// Servers and restores may delete the folder values, files that end in .tmp, and files with Veche's own names
+// in a data directory.
 package datadir

@@ -20,6 +20,12 @@
 // While two restored clusters answer, it moves to neither. An Erlang node that is not listed moves in the same way to
 // any cluster of the listed nodes. A package passes on what its steward knew when it restarts the steward.
 //
+// A steward that refuses a cluster does not exit. Its supervisor would start another steward, which would not know
+// why the cluster was refused.
+//
+// A frozen job is killed like one that ignores its term (stdio_overdue.go). It may have stopped between its check
+// and its act, and would act beside its successor when it wakes.
+//
 // If an overdue job must be killed, the steward sends SIGKILL to the application, and releases the term once it has
 // seen it die. That fails if the steward is dead or stopped, or if the application belongs to another user or is
 // process 1. So each package also ends its own process a moment later; process 1 or an Erlang node exits with 75.
@@ -27,5 +33,8 @@
 // If a package has turned that kill off, a term that yields only becomes invalid, and the next master waits for the
 // job.
 //
-// A steward keeps life lanes to two servers.
+// # The log
+//
+// At a handover, the old master measures without_master, and the new one can only estimate it. least_margin is the
+// smallest margin of a term that has not run out.
 package steward

@@ -14,9 +14,9 @@
 //
 // # Reasons
 //
-// The import is stricter than ZooKeeper where that could lose a write (internal/protocols/zkfile). ZooKeeper takes a
-// record that looks empty or unfinished for the end of a log, and only warns of a wrong digest. It can fetch the truth
-// from its leader, and an import cannot.
+// The import is stricter than ZooKeeper where that could lose a write. ZooKeeper takes a record that looks empty or
+// unfinished for the end of a log, and only warns of a wrong digest. It can fetch the truth from its leader, and an
+// import cannot.
 //
 // Members that import their own directories agree as after any restore. ZooKeeper's files name no ensemble, so the
 // zxid and time of the oldest node stand for it.

@@ -28,7 +28,4 @@
 // Restored servers agree on a plan before Raft runs (package restored). The plan names the newest file, the first
 // revision and a random cluster id. An id that followed from the file would be the same after a second restore, and
 // would mix two histories.
-//
-// A steward that refuses a cluster does not exit. Its supervisor would start another steward, which would not know why
-// the cluster was refused.
 package founding

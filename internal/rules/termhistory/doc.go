@@ -17,10 +17,9 @@
 //
 // # Reasons
 //
-// Each member derives the history from the log, and the leader writes it to ordinary keys later
-// (internal/rules/termhistory). A new command would end the way back to earlier releases. Stewards that wrote it
-// themselves would need a further request and further rights, and a full store could then refuse a release. The cost
-// is that clients can see those keys.
+// Each member derives the history from the log, and the leader writes it to ordinary keys later. A new command would
+// end the way back to earlier releases. Stewards that wrote it themselves would need a further request and further
+// rights, and a full store could then refuse a release. The cost is that clients can see those keys.
 //
 // A master says how long ago its job has ended, so its clock does not matter. But the request of a master that has
 // stalled may have waited in the socket of a frozen server. So if that one seems older than a second, it counts from

@@ -1,5 +1,7 @@
 // Package watch passes the changes of a store to the clients that watch it.
 //
+// One goroutine serves all watchers, and encodes each event once.
+//
 // It must never skip or repeat an event, make a write wait for a client, keep values alive while it waits for
 // one, or import a protocol.
 //
