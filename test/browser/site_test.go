@@ -34,10 +34,12 @@ func TestSite_SearchFindsTheAnswer(t *testing.T) {
 		"lost quorum": "recovery.html", "rotate certificates": "security.html",
 		"job hangs": "troubleshooting.html", "migrate from zookeeper": "migrating.html",
 		"manual failover": "troubleshooting.html", "disk full": "troubleshooting.html",
+		"no master": "troubleshooting.html#there-is-no-master", "phoenix": "elixir.html",
 	} {
 		b.visit(site + "/?search=" + strings.ReplaceAll(question, " ", "%20"))
 		const first = `document.querySelector("#mdbook-searchresults a")`
-		b.until(first+`?.href.includes("`+page+`")`, `document.getElementById("mdbook-searchresults").innerText`)
+		b.until(first+`?.href.replace(/\?[^#]*/, "").includes("`+page+`")`,
+			`document.getElementById("mdbook-searchresults").innerText`)
 		const noArticle = `.every(e => !/^an?\W*$/i.test(e.textContent))`
 		b.until(`[...document.querySelectorAll("#mdbook-searchresults em")]`+noArticle, `"an article is marked"`)
 		b.visit(js[string](b, first+".href"))
