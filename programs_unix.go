@@ -67,7 +67,10 @@ func (p *termPrograms) start(cmd *exec.Cmd) error {
 
 // warn logs the first reason in a term why a program is not fully guarded.
 func (p *termPrograms) warn(why error) {
-	p.warned.Do(func() { p.node.cfg.Logger.Warn("a program may outlive its term", "err", why) })
+	p.warned.Do(func() {
+		p.node.cfg.Logger.Warn("a program may outlive its term, since Veche cannot track it; have "+
+			"the job end it", "err", why)
+	})
 }
 
 func (p *termPrograms) review() {

@@ -30,7 +30,8 @@ func (h *Host) handleEvents(events []raft.Event) {
 				err = ErrNotMember
 			}
 			if h.cfg.Raft.Found {
-				err = fmt.Errorf("%w, so it founds no other; remove it from that cluster, add it again, and start it as a new member with an empty directory", err)
+				err = fmt.Errorf("%w, so it bootstraps no other; remove it from that cluster, add it again, and "+
+					"start it as a new member with an empty directory", err)
 			}
 			h.fail(fmt.Errorf("refused by %s: %w", h.memberName(e.Peer), err))
 		case raft.EventContradicted:

@@ -79,11 +79,11 @@ func TestFounding_LoneFounderListensFirst(t *testing.T) {
 		a.Wipe()
 		g.c.Kill() // b alone cannot take it in
 		first := loneFounder(a)
-		a.MustLog("ERROR", "no majority to take it in")
+		a.MustLog("ERROR", "no quorum to take it in")
 		a.Kill()
 		g.b.Kill() // it needs no second dial
 		second := loneFounder(a)
-		if a.MustLog("ERROR", "founds no other", "claimed"); len(first.Jobs())+len(second.Jobs()) > 0 {
+		if a.MustLog("ERROR", "bootstraps no other", "claimed"); len(first.Jobs())+len(second.Jobs()) > 0 {
 			bed.Fatalf("it has run the jobs %v and %v", first.Jobs(), second.Jobs())
 		}
 		g.b.Start()
@@ -183,7 +183,7 @@ func TestFounding_TokensBeginFromTheDate(t *testing.T) {
 		}
 		startVoter(a, two)
 		a.MustLog("waits for b to run and join")
-		b.Start() // with its directory of the old cluster, which has no majority without c
+		b.Start() // with its directory of the old cluster, which has no quorum without c
 		a.AwaitVoters(a, b)
 	})
 }

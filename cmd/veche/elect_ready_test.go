@@ -25,7 +25,7 @@ func TestReady_NeedsRoomInTheStore(t *testing.T) {
 			m.App().AwaitUnready("cannot enter a queue", "disk")
 		}
 		guest.App().Say("campaign job")
-		guest.MustLog("WARN", "the service has no room for this candidate")
+		guest.MustLog("WARN", "the cluster has no room for this candidate")
 		_, err := pb.NewLeaseClient(a.Conn()).LeaseRevoke(c.Context(), &pb.LeaseRevokeRequest{ID: lease})
 		testenv.Check(c, err)
 		awaitReadyLine(c, c.Members...)

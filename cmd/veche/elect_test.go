@@ -55,7 +55,7 @@ func mustBeRefused(bed *testbed.Cluster, election, cause string, flags ...string
 	bed.Helper()
 	m := bed.Add("refused")
 	m.Elect(flags...).Work(election)
-	m.MustExitWith(exitRefused, "the service refuses", cause)
+	m.MustExitWith(exitRefused, "the cluster refuses", cause)
 }
 
 // startCommand starts a command line on a new machine, whose log gets the standard output.

@@ -36,7 +36,7 @@ func TestWitness_IsShown(t *testing.T) {
 		start(a)
 		bed.AwaitReady(a)
 		shows(a, "held 1", "cover_seconds 10.", "timeout_seconds 12", "wait_seconds 0")
-		awaitSaying(bed, a, "status", "a holds the witness kubernetes:job", "of cover is left")
+		awaitSaying(bed, a, "status", "a holds the Lease object kubernetes:job", "the last renewal lasts for another")
 
 		k.Cut(a)
 		b.Cut(a)
@@ -44,7 +44,7 @@ func TestWitness_IsShown(t *testing.T) {
 		shows(b, "held 0", "cover_seconds 0", "wait_seconds 11.")
 		bed.Pass(11 * time.Second)
 		shows(a, "held 0", "cover_seconds 0")
-		awaitSaying(bed, a, "status", "the cluster has no cover and does not serve")
+		awaitSaying(bed, a, "status", "the Lease object was not renewed in time, so the cluster does not serve")
 		if code, _ := runAt(bed, a, "status"); code != statusNoLeader {
 			bed.Errorf("the status of a cluster without cover is %d", code)
 		}

@@ -20,7 +20,7 @@ called by a link named etcd, so units, manifests and scripts for etcd need no ch
 
 Unlike veche serve, it is named "default" and keeps its data in NAME.etcd, logs JSON,
 accepts TLS 1.2, and only warns of listeners without TLS. With an empty data directory
-and no other server in --initial-cluster it founds a cluster, unless an earlier one
+and no other server in --initial-cluster it bootstraps a cluster, unless an earlier one
 dials it within the first seconds. So one command line serves every start. It also
 starts on what etcdutl snapshot restore has written, and discards no history by default.
 

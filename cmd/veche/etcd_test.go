@@ -94,7 +94,7 @@ func TestEtcd_KubeadmGrowsAndLosesItsFounder(t *testing.T) {
 	ms[0].MustExitWith(cli.Failed, "has started before")
 	ms[1].remove(founder.ID)
 	ms[0].shell(script) // no member dials it any more
-	ms[0].MustExitWith(cli.Failed, "so it founds no other")
+	ms[0].MustExitWith(cli.Failed, "so it bootstraps no other")
 	join(ms[0], ms[2])
 	second := ms[0].lists("n1", "n2", "n3")["n2"]
 

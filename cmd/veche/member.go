@@ -29,7 +29,7 @@ import (
 
 const memberLong = `Show the members of a cluster, and change them while it runs. MEMBER is a name, an
 id in hex, or an address of the member. Ask any member for a change: the leader
-carries it out, and a majority has to agree.`
+carries it out, and needs a quorum for that.`
 
 // memberCall is what every subcommand of veche member is told.
 type memberCall struct {
@@ -126,7 +126,7 @@ func memberTable(r *server.StatusReport, colour bool) string {
 	case r.Changing != nil:
 		text += changingText(r.Changing) + "\n"
 	case r.Pending:
-		text += "a change of the members waits for a majority\n"
+		text += "a change of the members waits for a quorum\n"
 	}
 	return text
 }

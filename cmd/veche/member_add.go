@@ -18,7 +18,7 @@ import (
 )
 
 const memberAddLong = `Add a member that the others reach at PEER (host:port). First it is a learner: it gets
-the data but does not count in any majority. This command shows its progress and makes
+the data but does not count towards the quorum. This command shows its progress and makes
 it a voter once it has caught up. Start its server before or after this, with the same
 peer address and --join.
 

@@ -10,7 +10,7 @@ import (
 )
 
 const recoverLong = `Make a new cluster of one server from the contents of a data directory, when nothing
-else helps: a majority of the members is lost for good, or the only server of a
+else helps: the quorum is lost for good, or the only server of a
 cluster has a damaged log.
 
 The command shows what is kept and what may be lost, asks for confirmation, and
@@ -32,7 +32,8 @@ files if they are on one file system. The server must not be running.`
 func recoverCommand() *cobra.Command {
 	r := repair.Recovery{Rename: os.Rename}
 	cmd := &cobra.Command{
-		Use: "recover", Short: "Make a new cluster from one server, when the majority is lost for good or its log is damaged", Long: recoverLong, Args: cobra.NoArgs,
+		Use: "recover", Short: "Make a new cluster from one server, when the quorum is lost for good or its log " +
+			"is damaged", Long: recoverLong, Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			steps := stepsOf(cmd, r.Dir)
 			defer steps.end()

@@ -27,7 +27,7 @@ func TestServe_AllHaveLostTheFirstConfiguration(t *testing.T) {
 			m.Serve("--initial-cluster", testbed.List(n1, n2))
 		}
 		for _, m := range c.Members[:2] {
-			m.MustLog("start all members, each with the list of all that founded the cluster")
+			m.MustLog("start all members, each with the list of all that bootstrapped the cluster")
 		}
 		n1.Kill()
 		n2.Kill()

@@ -23,7 +23,7 @@ SIGTERM or Ctrl-C hands leadership over, lets requests finish and exits with 0; 
 second one exits at once. Exit code 1: the server had to stop, 2: a setting is
 wrong, 3: this server was removed from the cluster.
 
-To found a cluster with one server, use veche found once. To found it with several,
+To bootstrap a cluster with one server, use veche found once. With several,
 start all servers of --initial-cluster: they wait until all of them have met. To join
 a running cluster, use --join with the client address of any member: the server is
 added as a learner, gets the data, and becomes a voter when it has caught up. If users
@@ -38,7 +38,7 @@ With --lease-reads the leader answers reads without asking the others, as long a
 a majority has pledged to vote for no other server. That is correct only while no
 member's clock drifts by more than --clock-drift.`
 
-const foundLong = `Found a cluster of this server alone, and run the server. Use this command once. Later,
+const foundLong = `Bootstrap a cluster of this server alone, and run it. Use this command once. Later,
 start the server with veche serve and the same data directory; a directory that already
 belongs to a cluster is refused. The other servers join with veche serve --join.
 
@@ -49,7 +49,8 @@ func serveCommand() *cobra.Command {
 }
 
 func foundCommand() *cobra.Command {
-	return serving(&cobra.Command{Use: "found", Short: "Found a cluster of one server, and run it", Long: foundLong}, config.Config{Found: true})
+	return serving(&cobra.Command{Use: "found", Short: "Bootstrap a cluster of one server, and run it",
+		Long: foundLong}, config.Config{Found: true})
 }
 
 // serving makes cmd run a server by its settings.

@@ -24,7 +24,7 @@ func TestServe_SaysWhoKeepsItWithoutALeader(t *testing.T) {
 		before := len(lines("the cluster has a leader"))
 		n2.Kill()
 		n3.Kill()
-		silent := "no majority answers it: start n2 (" + n2.PeerAddr() + ") and n3 (" + n3.PeerAddr() + ")"
+		silent := "no quorum answers it: start n2 (" + n2.PeerAddr() + ") and n3 (" + n3.PeerAddr() + ")"
 		c.Until("n1 has named them twice", func() bool { return len(lines(silent)) > 1 })
 		for _, line := range lines(silent) {
 			if !strings.Contains(line, "level=WARN") {

@@ -19,7 +19,7 @@ lead, and veche status names the entry. Use this command if no other server can 
 clients, or if all of them have crashed.
 
 After that no server applies the entry, and the client that wrote it is not told. Servers
-that had applied it go back to a state without it. Ask any member; a majority has to agree.`
+that had applied it go back to a state without it. Ask any member; this needs a quorum.`
 
 func skipCommand() *cobra.Command {
 	var m memberCall

@@ -52,7 +52,7 @@ func votesFacts(members []view.Ref, lists map[string][]string) (out []string) {
 	slices.Sort(learners)
 	list := cli.Printable(strings.Join(voters, ", "))
 	if len(learners) > 0 {
-		out = append(out, "the voters are "+list+"; no majority needs "+cli.Printable(strings.Join(learners, ", ")))
+		out = append(out, "the voters are "+list+"; no quorum needs "+cli.Printable(strings.Join(learners, ", ")))
 	}
 	if len(lists) > 1 && lists[list] != nil {
 		out = append(out, "the list "+list+" is in effect")
@@ -70,7 +70,7 @@ func (s *statusSurvey) mergeAdvice() string {
 	case slices.ContainsFunc(s.members, listed): // a recovery beside a leader would give a second master
 		return "keep the cluster that has what is needed; " + others + "start them with a list that names its voters"
 	}
-	return "keep the cluster that has what is needed, after veche recover if it has no majority; " + others +
+	return "keep the cluster that has what is needed, after veche recover if it has no quorum; " + others +
 		"veche serve --join ADDRESS"
 }
 

@@ -19,7 +19,7 @@ func TestStatus_FollowsAChangeOfTheList(t *testing.T) {
 		bed.AwaitReady(b)
 		awaitHealthy(bed, b)
 		awaitSaying(bed, b, "status", "the list on a is: a\n", "the list on b is: a, b\n", "waits for a to get that list")
-		awaitSaying(bed, a, "status", "the voters are a; no majority needs b", "the list a is in effect")
+		awaitSaying(bed, a, "status", "the voters are a; no quorum needs b", "the list a is in effect")
 
 		a.Stop()
 		b.SlowDisk(300 * time.Millisecond) // so that the change takes a while
@@ -51,7 +51,7 @@ func TestStatus_ReadyBesideALostVoter(t *testing.T) {
 				return strings.HasPrefix(plainPage(bed, m.HTTPAddr(), "/readyz"), "200")
 			})
 		}
-		awaitSaying(bed, a, "status", "the list a, b, c is in effect", "no majority needs")
+		awaitSaying(bed, a, "status", "the list a, b, c is in effect", "no quorum needs")
 	})
 }
 

@@ -59,7 +59,7 @@ func (s *statusSurvey) spaceFacts() (out []string) {
 		full = append(full, view.NameOrID(m.Name, m.ID))
 	}
 	if slices.Sort(full); len(full) > 1 {
-		out = append(out, strings.Join(full, ", ")+" have full disks; puts need room on a majority of the voters")
+		out = append(out, strings.Join(full, ", ")+" have full disks; puts need room on a quorum of the voters")
 	}
 	short := s.withoutSpace()
 	for _, r := range l.Lacking {

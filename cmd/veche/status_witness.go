@@ -34,14 +34,16 @@ func (s *statusSurvey) witnessFacts() []string {
 	name, holder := cli.Printable(w.Name), cli.Printable(w.Holder)
 	switch {
 	case holder == "":
-		return []string{fmt.Sprintf("the witness %s has no holder, since some members run without --witness", name)}
+		return []string{fmt.Sprintf("nobody renews the Lease object %s, since some members run without --witness",
+			name)}
 	case w.Cover > 0:
-		const format = "%s holds the witness %s; %v of cover is left, and the timeout is %v"
+		const format = "%s holds the Lease object %s; the last renewal lasts for another %v, and the timeout is %v"
 		return []string{fmt.Sprintf(format, holder, name, span(w.Cover), span(w.Timeout))}
 	}
-	text := fmt.Sprintf("the cluster has no cover and does not serve, since %s has not renewed the witness %s", holder, name)
+	text := fmt.Sprintf("the Lease object was not renewed in time, so the cluster does not serve; %s should "+
+		"renew %s", holder, name)
 	if w.Founds > 0 {
-		text += fmt.Sprintf("; unless it does, a new cluster is founded in %v", span(w.Founds))
+		text += fmt.Sprintf("; unless it does, a new cluster is bootstrapped in %v", span(w.Founds))
 	}
 	if w.Failure != "" {
 		return []string{text, "the latest request to it has failed: " + cli.Printable(w.Failure)}

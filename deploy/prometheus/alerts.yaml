@@ -8,7 +8,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} reaches no majority, so its writes and linearizable reads fail."
+          summary: "{{ $labels.instance }} reaches no quorum, so its writes and linearizable reads fail."
           description: "Find out with veche status who is missing. See docs/operate/troubleshooting.md#no-leader."
 
       - alert: VecheWritesBlocked
@@ -16,7 +16,7 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "Writes wait, since no majority of the voters stores them in time."
+          summary: "Writes wait, since no quorum stores them in time."
           description: "veche status names the members and the causes. See docs/operate/monitoring.md#stuck-members."
 
       - alert: VecheMemberStuck
@@ -63,7 +63,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "The disk of {{ $labels.instance }} is slow. Each write waits for a majority of the disks."
+          summary: "The disk of {{ $labels.instance }} is slow. Each write waits for a quorum of the disks."
           description: "Give the data directory a disk of its own."
 
       # In its last 14 days, or in the last fifth of its life if that is shorter.

@@ -70,7 +70,8 @@ func (c *Setup) refusal(why founding.Reason, owner string) error {
 	case founding.Exists:
 		return cli.Usagef("the data directory %s belongs to %s already; the cluster already exists, so start the server with: %s", c.DataDir, owner, c.againCommand())
 	case founding.Sought:
-		return cli.Failf("%v, so it founds no other. %s. If that cluster is gone for good, remove %s", errSought, c.rejoinAdvice(), claim)
+		return cli.Failf("%v, so it bootstraps no other. %s. If that cluster is gone for good, remove %s",
+			errSought, c.rejoinAdvice(), claim)
 	case founding.Second:
 		return cli.Failf("%v, and has ended for good. Move the data directory %s away. %s. If the other cluster is the one to give up, stop its members and remove %s",
 			errSecond, c.DataDir, c.rejoinAdvice(), claim)
@@ -84,7 +85,7 @@ func (m *Member) MissingFounders() string {
 	if why := m.extension.Obstacle(); why != "" || missing == "" {
 		return why
 	}
-	return "the cluster is founded once all founders have met, and waits for " + missing
+	return "the cluster is bootstrapped once all its first members have met, and waits for " + missing
 }
 
 // awaitedFounders returns their names and addresses. A listed voter goes by its search, which precedes Raft.
@@ -103,24 +104,27 @@ func (m *Member) awaitedFounders() string {
 // foundingHint returns what to do while a first start waits for the servers awaited.
 func (c *Setup) foundingHint(standing raft.Standing, awaited string) string {
 	if c.isListed() && standing != raft.Pledged {
-		return fmt.Sprintf("the cluster is founded once all in %s have met, and there is no answer from %s. "+
+		return fmt.Sprintf("the cluster is bootstrapped once all in %s have met, and there is no answer from %s. "+
 			"Start each of them. If one runs, check its port, and that it has the same %s", c.PeersFlag(), awaited, c.KeysName())
 	}
 	if strings.Contains(awaited, ") and ") && !c.isListed() { // the advice below is for one missing founder
-		return fmt.Sprintf("the cluster is founded once all of %[1]s have met, and %s have not answered: start them. "+
-			"If they run, check that all have the same %[1]s, and had the same --cluster-token when their data directories were made", c.PeersFlag(), awaited)
+		return fmt.Sprintf("the cluster is bootstrapped once all of %[1]s have met, and %s have not answered: "+
+			"start them. If they run, check that all have the same %[1]s, and had the same --cluster-token when "+
+			"their data directories were made", c.PeersFlag(), awaited)
 	}
 	if standing == raft.Pledged {
-		return fmt.Sprintf("the cluster is founded once %s has answered: start it, or if it runs, check that it has the same %s. "+
-			"It may have heard from all founders already, so to leave it out, "+
+		return fmt.Sprintf("the cluster is bootstrapped once %s has answered: start it, or if it runs, check that it "+
+			"has the same %s. It may have heard from all founders already, so to leave it out, "+
 			"first move away the data directories of the founders that remain; their logs are still empty", awaited, c.PeersFlag())
 	}
 	const sameToken = "If it runs, check that all had the same --cluster-token when their data directories were made"
 	if len(c.Peers) <= 2 { // a shorter list could found a second cluster after it has grown
-		return fmt.Sprintf("the cluster is founded once all of %s have met, and %s has not answered: start it. %s", c.PeersFlag(), awaited, sameToken)
+		return fmt.Sprintf("the cluster is bootstrapped once all of %s have met, and %s has not answered: "+
+			"start it. %s", c.PeersFlag(), awaited, sameToken)
 	}
-	return fmt.Sprintf("the cluster is founded once all of %s have met, and %s has not answered: start it. "+
-		"Only if it has no data, you may found an empty cluster without it: start all others without it in the list, and let it --join later. %s", c.PeersFlag(), awaited, sameToken)
+	return fmt.Sprintf("the cluster is bootstrapped once all of %s have met, and %s has not answered: start it. "+
+		"Only if it has no data, you may bootstrap an empty cluster without it: start all others without it in the "+
+		"list, and let it --join later. %s", c.PeersFlag(), awaited, sameToken)
 }
 
 // ignoredListHint returns what to do if the list of founders differs from the one on the disk, and otherwise "".
@@ -170,7 +174,8 @@ func (m *Member) refused(why error) error {
 }
 
 // withoutMajority is what to do if no member can be replaced.
-const withoutMajority = "If the other voters are not a majority, start those that are down; if they are lost, or there is only one, run veche recover on one that has its data"
+const withoutMajority = "If the other voters are no quorum, start those that are down; if they are lost, or there is " +
+	"only one, run veche recover on one that has its data"
 
 // replaceAdvice returns how this server takes its old place with an empty disk. at are client addresses of others.
 func (c *Setup) replaceAdvice(at string) string {

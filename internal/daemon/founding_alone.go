@@ -22,7 +22,8 @@ import (
 
 var (
 	errSought = errors.New("a cluster has a member at this server's address, and the data directory is empty")
-	errSecond = errors.New("another cluster has a member at this server's address, so the cluster that this server founded alone is a second one")
+	errSecond = errors.New("another cluster has a member at this server's address, so the cluster that this server " +
+		"bootstrapped alone is a second one")
 )
 
 // foundingRest returns how long this server listens for an earlier cluster before it founds one. A
@@ -87,7 +88,8 @@ func (m *Member) awaitFounding(ctx context.Context) {
 	if !m.cfg.Decision.Wary {
 		return
 	}
-	m.Log.Info("the data directory is empty; founding a cluster, unless an earlier one dials this server first", "wait", m.cfg.foundingRest().String())
+	m.Log.Info("the data directory is empty; bootstrapping a cluster, unless an earlier one dials this "+
+		"server first", "wait", m.cfg.foundingRest().String())
 	for {
 		changed := m.Host.Changed()
 		if m.Host.Status().Leader != 0 {

@@ -59,5 +59,6 @@ func (m *Member) foundingHint(standing raft.Standing, awaited string) string {
 		verb = "were"
 	}
 	return fmt.Sprintf("%s %s restored from a backup, and this server was not. Stop this server, run the same veche restore here with its own --name and --data-dir, "+
-		"and start it again. Do not shorten %s: that would found an empty cluster", strings.Join(*names, " and "), verb, m.cfg.PeersFlag())
+		"and start it again. Do not shorten %s: that would bootstrap an empty cluster", strings.Join(*names,
+		" and "), verb, m.cfg.PeersFlag())
 }

@@ -39,7 +39,7 @@ func (p *predecessor) await(open func() error) error {
 			return err
 		}
 		if p.log != nil {
-			p.log.Info("waiting for the previous process to leave", "err", err, "limit", predecessorMax)
+			p.log.Info("waiting for the previous process to leave the peer port", "err", err, "limit", predecessorMax)
 			p.log = nil
 		}
 		select {

@@ -41,7 +41,8 @@ func TestSuccession_NoTermBesideTheOldMaster(t *testing.T) {
 			second.Serve("--join", heir.ClientAddr())
 			s.endpoints = second.ClientAddr()
 			next, patient := s.elect(job...), s.elect("other", "--ttl=10m", "--", "true")
-			patient.Log.Await("beginning no term yet", "restored or recovered", "for=12m")
+			patient.Log.Await("beginning no term yet, since an earlier master may still run",
+				"restored or recovered", "for=12m")
 			s.run("put", "--endpoints", heir.ClientAddr(), "key", "value")
 			next.Out.Expect("alone")
 

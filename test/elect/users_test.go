@@ -41,7 +41,7 @@ func TestElect_PasswordReachesNoCommand(t *testing.T) {
 	first.MustExit(0)
 	refused := s.elect("job", "--user=app:wrong", "--", "true")
 	refused.MustExit(69)
-	refused.Log.Await("veche: the service refuses", "invalid user ID or password")
+	refused.Log.Await("veche: the cluster refuses", "invalid user ID or password")
 	for cause, flag := range map[string]string{"job.claimed": "--once-per=1h", "permission denied": "--spread"} { // their keys are not below job/
 		p := s.elect("job", flag, "--user=app:"+password, "--", "sleep", "600")
 		p.MustExit(69)
@@ -54,7 +54,8 @@ func TestElect_PasswordReachesNoCommand(t *testing.T) {
 	if err := steward.Lead(ctx, "job", func(context.Context, elect.Term) error { return done }); !errors.Is(err, done) {
 		t.Errorf("the package: %v", err)
 	}
-	if err := steward.Once(ctx, "job", nil); err == nil || !strings.Contains(err.Error(), `"job.done": the service refuses`) {
+	if err := steward.Once(ctx, "job", nil); err == nil || !strings.Contains(err.Error(),
+		`"job.done": the cluster refuses`) {
 		t.Errorf("a record that the user may not read: %v", err)
 	}
 	if shown := first.Out.String() + first.Log.String(); strings.Contains(shown, password) || strings.Contains(shown, "VECHE_USER") {

@@ -62,7 +62,7 @@ func (m *team) recreate(patient bool) (survived bool) {
 		m.awaitOK("ready", early...)
 	}
 	m.stop(late)
-	survived = strings.Contains(late.log()[logged:], "so a new cluster is founded")
+	survived = strings.Contains(late.log()[logged:], "so a new cluster is bootstrapped")
 	m.wipe(late)
 	m.boot(late)
 	if m.awaitOK("ready", m.sites...); m.status(late).Cluster == old || !m.follows(late) {

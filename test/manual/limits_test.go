@@ -156,7 +156,8 @@ func namedLimits(t *testing.T) []namedLimit {
 		{limit: listen.LimitStreams, value: above + "; readers of `/events` count too"},
 		{limit: listen.LimitWatchers, value: above},
 		{limit: listen.LimitWaiters, value: above},
-		{limit: listen.LimitRequests, value: fmt.Sprintf("%s; and %d writes of %s in all, or %d reads, that wait for a majority", above,
+		{limit: listen.LimitRequests, value: fmt.Sprintf("%s; and %d writes of %s in all, or %d reads, that wait for "+
+			"a quorum", above,
 			declared(t, "internal/consensus/replica", "pendingMax"), size(declared(t, "internal/consensus/replica", "pendingBytesMax")), declared(t, "internal/consensus/replica", "readsMax"))},
 		{limit: listen.LimitRequestMemory, value: fmt.Sprintf("%s; a request counts %d times, in JSON %d times, and may be half as large as that memory", above,
 			declared(t, "internal/protocols/etcdapi", "requestCopies"), declared(t, "internal/protocols/etcdapi", "gatewayCopies"))},
@@ -177,7 +178,8 @@ func namedLimits(t *testing.T) []namedLimit {
 			"once half as many wait, 8 for each user and address",
 			declared(t, "internal/service/auth", "loginsMax")), setting: "`--bcrypt-cost`"},
 		{limit: listen.LimitTxnOps, value: fmt.Sprintf("%d in each list, at most %d", store.TxnOpsMax, store.LargeTxnOpsMax), setting: "`--max-txn-ops`"},
-		{limit: listen.LimitTxnCost, value: fmt.Sprintf("the size of the store and %s, of what is returned or compared; only %[1]s while a member runs an older release", size(store.TxnCostMax))},
+		{limit: listen.LimitTxnCost, value: fmt.Sprintf("the size of the store and %s, of what is returned or "+
+			"compared", size(store.TxnCostMax))},
 		{limit: listen.LimitLeaseTTL, value: fmt.Sprintf("%d s", store.LeaseTTLMax)},
 		{limit: listen.LimitQuota, value: "none; " + size(server.DefaultQuota) + " in etcd mode",
 			setting: "`--quota-backend-bytes`"},

@@ -27,7 +27,8 @@ func TestFirstStart_WarnsOnlyOfMissingFounders(t *testing.T) {
 				all[0].App().Win("job")
 				late.Wait()
 				for line := range strings.Lines(all[0].Log()) {
-					if strings.Contains(line, "level=WARN") && !strings.Contains(line, "the cluster is founded once") && !strings.Contains(line, "ulimit -n") { // that limit is the machine's
+					if strings.Contains(line, "level=WARN") && !strings.Contains(line, "the cluster is "+
+						"bootstrapped once") && !strings.Contains(line, "ulimit -n") { // that limit is the machine's
 						c.Errorf("a has logged %s", line)
 					}
 				}
@@ -42,7 +43,8 @@ func TestFirstStart_NamesAMissingFounderEverywhere(t *testing.T) {
 		all := []*testbed.Member{c.Add("a"), c.Add("b"), c.Add("c")}
 		app := all[0].Elect(append(withDisks(c, all), "--listen-client="+all[0].ClientAddr())...)
 		all[1].Elect(withDisks(c, all)...)
-		want := "the cluster is founded once all founders have met, and waits for c (" + all[2].PeerAddr() + ")"
+		want := "the cluster is bootstrapped once all its first members have met, and " +
+			"waits for c (" + all[2].PeerAddr() + ")"
 		app.AwaitUnready(want)
 		if got := all[0].Status().Warnings; !slices.Equal(got, []string{want}) {
 			c.Errorf("the status warns of %q", got)

@@ -52,7 +52,7 @@ func TestList_FoundsAnewAtHostNames(t *testing.T) {
 				t.deploy("b", "ab")
 				t.wipe("a")
 				t.deploy("a", "ab")
-				t.node('b').MustLog("so a new cluster is founded")
+				t.node('b').MustLog("so a new cluster is bootstrapped")
 				t.awaitOnly("ab")
 			})
 		})
@@ -236,7 +236,7 @@ func TestList_AdvisesARecoveryAfterASwitchOff(t *testing.T) {
 				t.masters.awaitWrite()
 				t.stop(before[len(after):])
 				t.launch(after, after)
-				why := t.mustAdvise('a', "has no majority without", "first make sure", "veche recover")
+				why := t.mustAdvise('a', "has no quorum without", "first make sure", "veche recover")
 				if probed := t.readyz(t.node('a').ClientAddr()); !strings.Contains(probed, why) {
 					t.Errorf("/readyz says %q, want %q", probed, why)
 				}

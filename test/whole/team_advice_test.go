@@ -23,7 +23,7 @@ type remedy struct {
 }
 
 // goOn matches advice that the rest of a deploy follows.
-var goOn = regexp.MustCompile(`go on|with the directories that they had last|founders have met, and waits for`)
+var goOn = regexp.MustCompile(`go on|with the directories that they had last|first members have met, and waits for`)
 
 // remedies are in the order in which a team prefers them. The directories that are missing are lost.
 var remedies = []remedy{

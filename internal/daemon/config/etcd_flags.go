@@ -72,7 +72,8 @@ var etcdSettings = []etcdSetting{
 	{names: "cluster-active-size? cluster-remove-delay? cluster-sync-interval? force? max-result-buffer? max-retry-attempts? peer-heartbeat-interval? " +
 		"peer-election-timeout? retry-interval? snapshot? v? vv?", ignored: "etcd ignores them too"},
 
-	{names: "discovery discovery-token discovery-endpoints", refused: "without a discovery service each server would found a cluster of its own; use --initial-cluster or --discovery-srv"},
+	{names: "discovery discovery-token discovery-endpoints", refused: "without a discovery service each server would " +
+		"bootstrap a cluster of its own; use --initial-cluster or --discovery-srv"},
 	{names: "proxy", harmless: "off", refused: "there is no v2 proxy, and a server in its place would keep data of its own; give clients the addresses of the members"},
 }
 

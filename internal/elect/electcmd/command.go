@@ -29,30 +29,30 @@ import (
 	"veche/internal/sys/secure"
 )
 
-const electLong = `Run a command on exactly one of the machines that call this with the same NAME. When the
-command or its machine fails, the next candidate starts its own. With --once this is a lock.
-With --stdio, hold elections for the program that started this one.
+const electLong = `Run a command on one machine at a time. Each process that is started with the same NAME is a
+candidate, and only the master runs its command. If that command or its machine fails, the next
+candidate takes over. With --once, this is a distributed lock.
 
-Where the candidates run picks the setting:
-  With PostgreSQL, put its URL into VECHE_STORE. The database holds the elections, and the
-    candidates need not reach each other.
-  On three or more fixed machines, list them in --peers. They are the cluster. Start all of
-    them the first time, and give each a --data-dir that outlasts deploys.
-  On Kubernetes, name a Lease as the --witness. The candidates may then come and go, from one
-    replica up.
-  Beside a running Veche or etcd, name its servers in --endpoints.
+Say where the election is held:
+  With PostgreSQL, put its URL into VECHE_STORE. The candidates need not reach each other.
+  On three or more fixed machines, list them in --peers. Start all of them the first time, and
+    give each a --data-dir that outlasts deploys.
+  On Kubernetes, name a Lease object in --witness. The pods may come and go, from one replica up.
+  Beside a running Veche or etcd cluster, name its servers in --endpoints.
 
 Without PostgreSQL, candidates on several machines need a shared secret in VECHE_SECRET, or
 certificates in --tls.
 
-The oldest candidate is the master. With --priority or --spread, it gives way to a preferred one.
+The command gets VECHE_ELECTION and the fencing token VECHE_TOKEN. If its term is lost, it gets
+SIGTERM, and after --grace SIGKILL, before another one can start. Signals are forwarded to it.
 
-The command gets VECHE_ELECTION and the fencing token VECHE_TOKEN. It receives SIGTERM, and
-after --grace SIGKILL, before another one can start. Signals are forwarded to it.
-
-Exit codes: the command's own, or 128 + its signal; 2: a setting is wrong; 69: the service
-refuses, the voter has failed, or this period's run has; 75: the term was lost under --once, or
-the steward was killed; 124: --wait is over; 126, 127: the command cannot be run, or was not found.`
+Exit codes, besides the command's own, or 128 + its signal:
+  2    a setting is wrong
+  69   the cluster refused this candidate, its voter failed, or this period's run failed
+  75   veche elect was frozen or partly killed, or a run under --once or --once-per was cut short
+  124  --wait ran out
+  126  the command cannot be run
+  127  the command was not found`
 
 const electExample = `  VECHE_STORE=postgres://app@db/app veche elect job -- ./scheduler
   veche elect job --name a --peers a=h1:7000,b=h2:7000,c=h3:7000 --data-dir ~/job.veche --tls certs/a -- ./scheduler
@@ -99,7 +99,8 @@ func New(version string) *cobra.Command {
 func (e *electCall) declare() *cobra.Command {
 	e.settings = pflag.NewFlagSet("voter", pflag.ContinueOnError)
 	cmd := &cobra.Command{
-		Use: "elect NAME [flags] -- COMMAND [ARG...]", Short: "Run a command on exactly one machine", Long: electLong, Example: electExample,
+		Use: "elect NAME [flags] -- COMMAND [ARG...]", Short: "Run a command on one machine at a time, with " +
+			"failover", Long: electLong, Example: electExample,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return reportFailure(cmd, e.stdio, e.run(cmd, args))
 		},
@@ -114,19 +115,24 @@ func (e *electCall) declare() *cobra.Command {
 		"an application without --name, or one that shares a voter, adds its process id)")
 	e.store.declare(fs)
 	fs.StringVar(&e.clusterID, "cluster-id", "", "with --endpoints: use only this cluster, or one that is restored from it (default: the first that answers)")
-	fs.StringVar(&e.peers, "peers", "", "be a voter of a cluster of these candidates, as name=host:port,…")
+	fs.StringVar(&e.peers, "peers", "",
+		"name=host:port,…: the machines that elect the master among themselves, including this one")
 	fs.BoolVar(&e.local, "local", false, "for development and tests: hold the elections in this process alone, which thus wins them all")
 	e.witness.declare(fs)
 	e.declareRemoved(fs)
 	fs.StringVar(&e.endpoints, "endpoints", "", "client addresses of the cluster's members, comma-separated")
 	e.declareTurns(fs)
 	cli.KeysFlag(fs, &e.keys)
-	fs.DurationVar(&e.TTL, "ttl", steward.DefaultTTL, "how long a lost machine remains master; at least 500ms, "+
-		"and at most 10s with --witness; with --store, the default is 15s; with --once-per, half the period, up to 10m")
+	fs.DurationVar(&e.TTL, "ttl", steward.DefaultTTL,
+		"the failover time after the master's machine fails; at least 500ms, "+
+			"and at most 10s with --witness; with --store, the default is 15s; with --once-per, half the period, "+
+			"up to 10m")
 	fs.DurationVar(&e.Grace, "grace", 0, "time for a job to end when its term is lost; at most a quarter of --ttl (default: a tenth)")
-	fs.BoolVar(&e.command.Once, "once", false, "exit when the term is lost, instead of campaigning again")
-	fs.Var((*longDuration)(&e.wait), "wait", "exit unless elected within this time; with 0s, unless the queue is empty "+
-		"(default: no limit; with --once-per, one period and at least 5s)")
+	fs.BoolVar(&e.command.Once, "once", false,
+		"run the command at most once, as a lock: exit if the term is lost, instead of waiting for another")
+	fs.Var((*longDuration)(&e.wait), "wait",
+		"exit with 124 unless elected within this time; 0s takes only a free election "+
+			"(default: no limit; with --once-per, one period and at least 5s)")
 	fs.StringVar(&e.command.Contain, "contain", steward.Containments[0], "how the command's processes are found when its term ends: cgroup, mark (needs no privileges), or auto for the first that works")
 	fs.StringVar(&e.Check, "check", "", "shell command that is run every --ttl; be a candidate only while it succeeds")
 	fs.DurationVar(&e.CheckTimeout, "check-timeout", 0, "how long --check may take (default: --ttl, and at least 2s)")
@@ -139,19 +145,19 @@ func (e *electCall) declare() *cobra.Command {
 	e.voter.Flags(e.settings)
 	for _, name := range VoterFlags {
 		f := e.settings.Lookup(name)
-		f.Usage = "as a member: " + f.Usage
+		f.Usage = "as a voter: " + f.Usage
 		if strings.HasPrefix(name, "listen-") {
 			f.DefValue = ""
 		}
 		fs.AddFlag(f)
 	}
-	fs.Lookup("data-dir").Usage = "as a member: directory for the log and the snapshots " +
+	fs.Lookup("data-dir").Usage = "as a voter: directory for the log and the snapshots " +
 		"(needed unless ./NAME.veche exists; with --witness, the default is a temporary one)"
 	advertise := fs.Lookup("advertise-peer")
 	advertise.Usage = strings.Replace(advertise.Usage, "--initial-cluster", "--peers", 1)
-	fs.Lookup("listen-client").Usage = "as a member: open this address for clients that lack a member's keys"
-	fs.Lookup("listen-http").Usage = "as a member: open this address for the dashboard and metrics"
-	fs.Lookup("listen-peer").Usage = "as a member: address for the other members " +
+	fs.Lookup("listen-client").Usage = "as a voter: open this address for clients that lack a member's keys"
+	fs.Lookup("listen-http").Usage = "as a voter: open this address for the dashboard and metrics"
+	fs.Lookup("listen-peer").Usage = "as a voter: address for the other members " +
 		"(default: the one in --peers, or port 7000 with --witness)"
 	fs.AddFlag(e.settings.Lookup("log-level"))
 	fs.AddFlag(e.settings.Lookup("log-format"))

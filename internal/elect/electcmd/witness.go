@@ -35,13 +35,15 @@ type witnessFlags struct {
 }
 
 func (f *witnessFlags) declare(fs *pflag.FlagSet) {
-	fs.StringVar(&f.text, "witness", "", "kubernetes:LEASE: the candidates are a cluster that holds "+
-		"this Lease object, and may come and go "+
-		"(default: "+witnessVariable+", unless another flag names a cluster)")
-	fs.DurationVar(&f.timeout, "witness-timeout", config.DefaultWitnessTimeout, "with --witness: how long a cluster that "+
-		"has fallen silent blocks a new one; terms outlast an outage of the witness that is a quarter shorter")
-	fs.StringVar(&f.domain, "failure-domain", "", "with --witness: the name of this candidate's zone or rack; "+
-		"the voters spread over those first, and then over machines")
+	fs.StringVar(&f.text, "witness", "", "kubernetes:LEASE: the pods elect the master among themselves, "+
+		"and record their cluster in this Lease object (default: "+witnessVariable+", unless another flag names a "+
+		"cluster)")
+	fs.DurationVar(&f.timeout, "witness-timeout", config.DefaultWitnessTimeout,
+		"with --witness: how long new pods wait for a silent cluster; the master outlasts an outage of Kubernetes' "+
+			"API that is a quarter shorter")
+	fs.StringVar(&f.domain, "failure-domain", "",
+		"with --witness: the name of this candidate's zone or rack, of up to 63 characters; "+
+			"the voters spread over those first, and then over machines")
 	fs.StringVar(&f.account, "service-account", "", "for tests: the directory of the pod's token")
 	fs.Lookup("service-account").Hidden = true
 }
@@ -75,7 +77,8 @@ func (e *electCall) checkWitness(fs *pflag.FlagSet) error {
 	case text == "" && fs.Changed("witness"):
 		return cli.Usagef("--witness is empty; %s", config.WitnessForms)
 	case fs.Changed("witness-name"):
-		return cli.Usagef("--witness-name needs --store, and has no effect there, so take it out. %s", config.HowToReplace)
+		return cli.Usagef("--witness-name needs to be taken out, since PostgreSQL can no longer be the witness. %s",
+			config.HowToReplace)
 	case text == "" && fs.Changed("witness-timeout"):
 		return cli.Usagef("--witness-timeout needs --witness")
 	case text == "" && f.domain != "":

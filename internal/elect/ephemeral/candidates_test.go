@@ -43,13 +43,14 @@ func TestCandidates_BeginAgain(t *testing.T) {
 		killAll(pods[1:])
 		pods[0].App().AwaitUnready(pods[1].PeerAddr(), pods[2].PeerAddr())
 		newcomer := w.start(w.create(testbed.Pod{}))
-		newcomer.App().AwaitUnready("holds the witness")
+		newcomer.App().AwaitUnready("holds the Lease object")
 		got := w.probe(http.MethodGet, newcomer.PeerAddr(), "/readyz")
 		if !strings.HasPrefix(got, "503 not ready") || strings.Contains(got, "witness") {
 			w.Errorf("/readyz answers %q", got)
 		}
 		_, err := view.FetchReport(w.Context(), newcomer.PeerAddr())
-		if !strings.Contains(fmt.Sprint(err), api.NoLeaderText) || !strings.Contains(err.Error(), "holds the witness") {
+		if !strings.Contains(fmt.Sprint(err), api.NoLeaderText) || !strings.Contains(err.Error(),
+			"holds the Lease object") {
 			w.Errorf("a request for the status gets %v", err)
 		}
 		w.remove(newcomer)

@@ -63,11 +63,15 @@ func (n *Node) handOver(told time.Time, hasty func() bool) {
 			switch {
 			case what != "", n.rules.Seat == nil, n.rules.Removed():
 			case n.rules.Strands(now):
-				n.log.Warn("this is the last voter, and no other candidate is ready to vote; the cluster ends with its stored values, and the others must found a new one")
+				n.log.Warn("this is the last voter, and no other candidate is ready to vote; the cluster ends with " +
+					"its stored values, and the others bootstrap a new one. To avoid that, start new pods before the " +
+					"old ones stop")
 			case !n.rules.Last():
-				n.log.Warn("no other candidate has taken over the vote; the cluster takes this voter for failed", "waited", time.Since(began).Round(time.Second))
+				n.log.Warn("no other candidate has taken over the vote, so the cluster treats this voter as failed; "+
+					"in a deploy, start new pods before the old ones stop", "waited",
+					time.Since(began).Round(time.Second))
 			case logged != "" && hasty():
-				n.log.Info("the wait was interrupted", "for", logged)
+				n.log.Info("the wait was interrupted, so this voter ends at once", "for", logged)
 			}
 		})
 		if what == "" {
@@ -76,7 +80,8 @@ func (n *Node) handOver(told time.Time, hasty func() bool) {
 		if what != logged && time.Since(began) > reportAfter {
 			logged = what
 			left := max(diskless.LingerMax-since(told), diskless.HandoverMax-since(began))
-			n.log.Info("this voter waits before it ends", "for", what, "at_most", (time.Duration(left) * time.Millisecond).Round(time.Second))
+			n.log.Info("this voter waits before it ends, so that the cluster outlasts its shutdown; no action "+
+				"is needed", "for", what, "at_most", (time.Duration(left) * time.Millisecond).Round(time.Second))
 		}
 		n.pause(changePause, changed)
 	}

@@ -21,7 +21,8 @@ func (n *Node) machine() string {
 func (n *Node) logHuddle(now diskless.Time) {
 	if voters := n.rules.Huddled(now); voters != nil && !n.huddleLogged {
 		n.huddleLogged = true
-		n.log.Warn("a majority of the voters runs on one machine, whose loss would end the cluster; run candidates that can vote on at least three machines",
+		n.log.Warn("a quorum of the voters runs on one machine, whose loss would end the cluster; run candidates "+
+			"that can vote on at least three machines",
 			"voters", names(&n.rules.View().Config, voters))
 	}
 }

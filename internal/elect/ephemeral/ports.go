@@ -41,7 +41,7 @@ func listen(ctx context.Context, c *config.Config, log *slog.Logger) (*ports, er
 	for _, port := range all {
 		l, err := c.Platform.Listen(port.Addr, transport.Listen)
 		if errors.Is(err, syscall.EADDRINUSE) {
-			log.Info("waiting for the previous process to leave", "err", err, "limit", predecessorMax)
+			log.Info("waiting for the previous process to leave the port", "err", err, "limit", predecessorMax)
 		}
 		for errors.Is(err, syscall.EADDRINUSE) && time.Since(began) < predecessorMax && ctx.Err() == nil {
 			time.Sleep(changePause)

@@ -145,7 +145,7 @@ func (c *witnessWorker) failed(err error, read bool) bool {
 		c.warned, c.level = time.Now(), level
 		effect := "this candidate keeps trying"
 		if c.serving.Load() != nil {
-			effect = "terms go on while the cluster has cover"
+			effect = "the master stays until the last renewal of the Lease object runs out"
 		}
 		c.log.Log(c.ctx, level, "a request to Kubernetes has failed; "+effect, "err", err)
 	}

@@ -88,7 +88,8 @@ func (c *witnessWorker) record(read *kube.Lease) bool {
 		return false
 	}
 	if entry.Roster != nil && reset {
-		c.log.Warn("something has reset the roster; this leader has written it again",
+		c.log.Warn("another program has reset the Lease object, and Veche has written it again; exclude that object "+
+			"from deploy tools and restores",
 			"in", c.cfg.Ephemeral.Witness.Label())
 	}
 	return term != 0 && (entry.Changes == nil || c.change(led, server, term, &before, entry.Changes))
@@ -127,7 +128,8 @@ func (c *witnessWorker) survey(read *kube.Lease) bool {
 	}
 	written := c.write(c.ctx, read, claim)
 	if written && claim.Wait != 0 {
-		c.log.Warn("an earlier cluster may have ended without a successor; the new one begins without stored values")
+		c.log.Warn("an earlier cluster may have ended without a successor; the new one begins without stored values, " +
+			"so write those again if you need them")
 	}
 	return written
 }
@@ -172,7 +174,7 @@ func (c *witnessWorker) passLeadership() {
 	var heir raft.NodeID
 	if c.step(func(now diskless.Time) { heir = c.rules.Heir(now) }); heir != 0 &&
 		c.TransferLeadership(c.ctx, uint64(heir), c.cfg.Ephemeral.Witness.TTL) == nil {
-		c.log.Info("moved Raft's leadership to a voter that can read the roster")
+		c.log.Info("moved Raft's leadership to a voter that reaches the API server")
 	}
 }
 
@@ -196,6 +198,7 @@ func (c *witnessWorker) close(last raft.NodeID, server *voter.Seated) {
 		}
 	}
 	if err != nil {
-		c.log.Warn("the end of the cluster was not recorded, so the next one waits for the timeout", "err", err)
+		c.log.Warn("the end of the cluster was not recorded, so the next one waits for the timeout of the witness; "+
+			"no action is needed", "err", err)
 	}
 }

@@ -140,7 +140,7 @@ func TestRoster_LeaderWithoutKubernetes(t *testing.T) {
 	withWitness(t, 3, func(w *workload, _ []*testbed.Member) {
 		leader, before := w.Leader(), w.k.Roster()
 		w.k.Cut(leader)
-		leader.MustLog("to a voter that can read the roster")
+		leader.MustLog("to a voter that reaches the API server")
 		w.awaitRoster(func(r roster.Roster) bool { return r.Epoch == before.Epoch && r.Term > before.Term })
 	})
 }

@@ -123,7 +123,7 @@ func (r *router) accept(l net.Listener) {
 		if errors.Is(err, net.ErrClosed) {
 			return
 		} else if err != nil {
-			r.log.Error("a connection could not be accepted", "err", err)
+			r.log.Error("a connection could not be accepted; check the limit of open files", "err", err)
 			r.pause(time.Second, nil)
 			continue
 		}

@@ -88,13 +88,14 @@ func (n *Node) reconcile() bool {
 	if s.taken != nil && duty != s.taken {
 		n.log.Info("this candidate is no longer a voter")
 		if err := os.RemoveAll(s.dir()); err != nil {
-			n.log.Warn("the data of the voter were not removed", "err", err)
+			n.log.Warn("the data of the voter were not removed; delete them to free the space", "err", err)
 		}
 		s.taken = nil
 	}
 	if duty != nil && s.server == nil {
 		if s.taken == nil && duty.Cluster == (raft.ClusterID{}) {
-			n.log.Info("founding a cluster", "voters", names(&duty.Config, duty.Config.Voters), "replaces_another", n.rules.View().Term != 0)
+			n.log.Info("bootstrapping a cluster", "voters", names(&duty.Config, duty.Config.Voters),
+				"replaces_another", n.rules.View().Term != 0)
 		}
 		if s.taken = duty; !n.startServer() {
 			n.rules.Ended(n.now(), true)
@@ -112,7 +113,7 @@ func (n *Node) startServer() bool {
 	server, err := voter.TakeSeat(n.ctx, n.cfg, given, voter.Lower(n.log, isRoutine))
 	if err != nil {
 		n.ports.closeOutlets()
-		n.log.Error("this candidate cannot run a voter", "err", err)
+		n.log.Error("this candidate cannot run a voter, so it takes part without a vote; remove the cause", "err", err)
 		return false
 	}
 	s.server = server

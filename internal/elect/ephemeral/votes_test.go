@@ -156,7 +156,7 @@ func TestLeave_SuccessorWritesLittle(t *testing.T) {
 func TestSpread_OverMachines(t *testing.T) {
 	testenv.Long(t)
 	withWitness(t, 0, func(w *workload, _ []*testbed.Member) {
-		const warning = "a majority of the voters runs on one machine"
+		const warning = "a quorum of the voters runs on one machine"
 		first := w.startAll(w.createOn("aaa"))
 		w.settle(first...)
 		first[0].Put("kept", "yes", 0)

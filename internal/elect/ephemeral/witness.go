@@ -93,14 +93,16 @@ func (c *witnessWorker) tendWitness(now diskless.Time) {
 	uncovered := c.seat.server != nil && s.Covered != 0 && now >= s.Covered
 	switch w := c.cfg.Ephemeral.Witness; {
 	case uncovered && !h.logged.uncovered:
-		c.log.Warn("the cluster has no cover, so this voter serves nothing until the witness is renewed", "holder", s.Holder)
+		c.log.Warn("the Lease object was not renewed in time, so there is no master until it is; check that the pods "+
+			"reach the API server", "holder", s.Holder)
 		h.logged.held = false
 	case s.Held && !h.logged.held && s.Holder == c.self.Name:
-		c.log.Info("holding the witness", "witness", w.Label(), "timeout", w.Timeout,
+		c.log.Info("this candidate holds the Lease object, and renews it for the cluster", "witness", w.Label(),
+			"timeout", w.Timeout,
 			"cover", time.Duration(s.Covered-now)*time.Millisecond)
 		h.logged.held = true
 	case !uncovered && h.logged.uncovered && c.seat.server != nil:
-		c.log.Info("the cluster has cover again", "holder", s.Holder)
+		c.log.Info("the Lease object is renewed again", "holder", s.Holder)
 	case s.Holder != c.self.Name:
 		h.logged.held = false
 	}
@@ -118,7 +120,8 @@ func (c *witnessWorker) tendWitness(now diskless.Time) {
 func (c *witnessWorker) adviseOnHolder(now diskless.Time) string {
 	for _, addr := range c.rules.Summary(now).Unreached {
 		if _, port, err := net.SplitHostPort(addr); err == nil {
-			return ", since it cannot reach the holder of the witness; let the candidates reach each other at port " +
+			return ", since it cannot reach the pod that holds the Lease object; let the candidates reach each " +
+				"other at port " +
 				port + ", as with a NetworkPolicy"
 		}
 	}

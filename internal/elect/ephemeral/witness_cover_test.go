@@ -25,7 +25,7 @@ func TestWitness_NothingIsForwardedWithoutCover(t *testing.T) {
 				}
 			}
 		}
-		pods[0].MustLog("the cluster has no cover")
+		pods[0].MustLog("the Lease object was not renewed in time")
 		w.k.Heal()
 		w.electsWithin(patient, 0, 3*time.Second)
 	})

@@ -95,6 +95,6 @@ func (c *witnessWorker) findPod() (roster.Pod, error) {
 func (c *witnessWorker) noteNoPods(reason error) {
 	if !c.hold.podless && c.ctx.Err() == nil {
 		c.hold.podless = true
-		c.log.Info("this candidate does without the list of pods, which only makes a first start faster", "why", reason)
+		c.log.Info("this candidate cannot list the pods; that only makes a first start slower", "why", reason)
 	}
 }

@@ -23,9 +23,10 @@ func TestWitness_StartsDeploysAndWakes(t *testing.T) {
 	for _, replicas := range testenv.Rows([]int{2, 1, 3, 6}) {
 		t.Run(fmt.Sprint(replicas), func(t *testing.T) {
 			withWitness(t, replicas, func(w *workload, pods []*testbed.Member) {
-				w.Until("a pod says that it holds the witness", func() bool {
+				w.Until("a pod says that it holds the Lease object", func() bool {
 					return slices.ContainsFunc(pods, func(m *testbed.Member) bool {
-						return strings.Contains(m.Log(), "holding the witness")
+						return strings.Contains(m.Log(),
+							"this candidate holds the Lease object, and renews it for the cluster")
 					})
 				})
 				for i, old := range pods {
@@ -57,9 +58,9 @@ func TestWitness_CutOffMajorityStops(t *testing.T) {
 			w.k.Cut(pods[:2]...)
 			w.k.DeletePod(pods[0])
 			w.k.DeletePod(pods[1])
-			pods[2].MustLog("holds the witness", "founds a new cluster in")
+			pods[2].MustLog("holds the Lease object", "bootstraps a new cluster in")
 		})
-		pods[0].MustLog("the cluster has no cover")
+		pods[0].MustLog("the Lease object was not renewed in time")
 	})
 }
 
@@ -80,7 +81,7 @@ func TestWitness_NothingWithoutCover(t *testing.T) {
 					}
 				}
 			}
-			pods[0].App().AwaitUnready("no cover")
+			pods[0].App().AwaitUnready("not renewed in time")
 			w.k.Heal()
 			w.electsWithin(pods[0], 0, time.Second)
 			w.foundsNothing(5 * time.Second)
@@ -152,7 +153,7 @@ func TestWitness_BlindLeaderGivesWay(t *testing.T) {
 		w.Pass(3 * time.Second)
 		leader := w.Leader()
 		j.undisturbed(14*time.Second, func() { w.k.Cut(leader) })
-		leader.MustLog("to a voter that can read the roster")
+		leader.MustLog("to a voter that reaches the API server")
 	})
 }
 
@@ -187,9 +188,9 @@ func TestWitness_PodsThatCannotMeet(t *testing.T) {
 		j, other := w.work(pods...), w.create(testbed.Pod{})
 		other.Cut(pods[0])
 		j.undisturbed(15*time.Second, func() { j.add(w.start(other)) })
-		other.MustLog("stands by", "p1 holds the witness", "no elections, values or groups")
+		other.MustLog("stands by", "p1 holds the Lease object", "no elections, values or groups")
 		j.undisturbed(15*time.Second, func() {})
-		other.MustLog("ERROR", "cannot reach the holder", "at port 7")
+		other.MustLog("ERROR", "cannot reach the pod that holds", "at port 7")
 		before := other.Log()
 		if j.undisturbed(15*time.Second, func() {}); other.Log() != before || strings.Count(before, "ERROR") != 1 {
 			w.Errorf("a candidate that stands by fills its log:\n%s", other.Log())
@@ -202,7 +203,7 @@ func TestWitness_PodsThatCannotMeet(t *testing.T) {
 func TestWitness_AnotherTokenBlocksNothing(t *testing.T) {
 	withWitness(t, 1, func(w *workload, pods []*testbed.Member) {
 		next := w.start(w.create(testbed.Pod{Template: "v2"}), "--cluster-token=other")
-		next.MustLog("--cluster-token", "founds a new cluster in")
+		next.MustLog("--cluster-token", "bootstraps a new cluster in")
 		w.k.Cut(w.start(w.create(testbed.Pod{})), pods[0])
 		w.electsWithin(next, waitOutMin, waitOutMax)
 	})
@@ -307,7 +308,7 @@ func TestWitness_ErasureEndsNoWait(t *testing.T) {
 		j.replacedWithin(14500*time.Millisecond, 22*time.Second, func() {
 			w.lose(pods[0])
 			w.k.DeletePod(pods[0])
-			j.add(w.start(next)).MustLog("p1 holds the witness")
+			j.add(w.start(next)).MustLog("p1 holds the Lease object")
 			w.k.DeleteLease()
 		})
 	})

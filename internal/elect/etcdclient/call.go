@@ -28,7 +28,7 @@ const (
 )
 
 // ErrRefused means that every endpoint refuses a request, or this client.
-var ErrRefused error = backend.Refusal("the service refuses")
+var ErrRefused error = backend.Refusal("the cluster refuses")
 
 // errUnasked stands for the error of an endpoint that has not got a request.
 var errUnasked = errors.New("not asked yet")

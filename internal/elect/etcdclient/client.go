@@ -192,18 +192,18 @@ func (c *Client) note(at int, failed bool) {
 func (c *Client) noteAnswer(at int, began time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	text := "the service answers again"
+	text := "the cluster answers again"
 	if c.answered.IsZero() {
-		text, c.resumed = "the service answers", time.Now() // other requests have waited for the same start
+		text, c.resumed = "the cluster answers", time.Now() // other requests have waited for the same start
 	}
 	c.answered = time.Now()
 	c.pace.RoundTrip(election.Time(c.answered.Sub(began)))
 	c.endpoints[at].standing.answers(began, c.answered)
 	if at != c.current && c.endpoints[c.current].standing.yields(began, c.answered, c.timeout) {
 		if from, to := c.endpoints[c.current].name(), c.endpoints[at].name(); from == to {
-			c.log.Info("moved to another connection", "endpoint", to)
+			c.log.Info("moved to another connection to the same server, since the old one had stalled", "endpoint", to)
 		} else if from != "" {
-			c.log.Info("moved to another endpoint", "from", from, "to", to)
+			c.log.Info("moved to another endpoint, since the last one did not serve", "from", from, "to", to)
 		}
 		c.makeCurrent(at)
 	}
@@ -236,12 +236,12 @@ func (c *Client) noteSilence(since time.Time, errs []error) {
 			return // that one may answer at once
 		}
 	}
-	text, warned := "the service does not answer", &c.warned
+	text, warned := "the cluster does not answer", &c.warned
 	if c.answered.After(since) && time.Since(c.answered) < max(warnAfter, 4*c.timeout) {
 		text, warned = "a request keeps failing", &c.failed
 	}
 	if slices.ContainsFunc(errs, func(err error) bool { return errors.Is(err, rpctypes.ErrGRPCNoSpace) }) {
-		text = "the service has no room for this candidate"
+		text = "the cluster has no room for this candidate"
 	}
 	if time.Since(since) < warnAfter || time.Since(*warned) < warnEvery || c.vacant() { // then the candidate says why
 		return
@@ -250,7 +250,7 @@ func (c *Client) noteSilence(since time.Time, errs []error) {
 		(unanswered(errs[0]) || status.Code(errs[0]) == codes.Unavailable) // a voter that joins starts twice
 	*warned, c.trouble = time.Now(), text+": "+c.describe(errs)
 	if starts { // the voter warns if it finds no leader, and knows why
-		c.log.Info("waiting for the cluster to serve")
+		c.log.Info("waiting for the cluster to serve; if that lasts, veche status says what is missing")
 		return
 	}
 	c.log.Warn(text+"; trying again", "for", time.Since(since).Round(time.Millisecond), "err", c.describe(errs))

@@ -133,7 +133,8 @@ func (k checked) check(reply any, least int64) error {
 	verdict := c.identity.Check(election.Time(time.Since(c.began)),
 		election.Header{Endpoint: k.at, Cluster: h.GetClusterId(), Revision: h.GetRevision(), Least: least})
 	if verdict == election.Followed {
-		c.log.Warn("following a cluster that was restored or recovered, or founded anew", "endpoint", e.name(),
+		c.log.Warn("following a cluster that was restored, recovered or bootstrapped anew; all terms end, and the "+
+			"elections begin again", "endpoint", e.name(),
 			"from", fmt.Sprintf("%016x", known.Cluster), "to", fmt.Sprintf("%016x", h.GetClusterId()), "revision", h.GetRevision())
 		c.makeCurrent(k.at)
 	}
@@ -146,7 +147,8 @@ func (k checked) check(reply any, least int64) error {
 	}
 	// Listed voters raise the revision of a new cluster in a moment. If they do not, the request warns with this reason.
 	if verdict != logged && !c.identity.Listed {
-		c.log.Warn("refusing an endpoint", "endpoint", e.name(), "why", why)
+		c.log.Warn("refusing an endpoint, since using it could elect a second master or lower the fencing token",
+			"endpoint", e.name(), "why", why)
 	}
 	// The steward goes on trying. If it exited, its supervisor would start one that knows nothing.
 	return status.Error(codes.Unavailable, why)

@@ -58,7 +58,8 @@ func (c *Client) SetVoters(cluster uint64, addrs []string) {
 		c.founded = make(chan struct{})
 	}
 	if known != cluster && known != 0 {
-		c.log.Warn("the cluster has begun again; all values that were stored in it are lost")
+		c.log.Warn("the cluster has begun again; all values that were stored in it are lost, since too many of its " +
+			"voters ended together. Elections go on; write the values again if you need them")
 	}
 	if c.identity.Cluster = cluster; c.vacant() {
 		c.resumed = time.Now() // no request was late so far

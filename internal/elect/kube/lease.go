@@ -103,7 +103,7 @@ func (c *Client) create(ctx context.Context) (*Lease, error) {
 // If that succeeds, read becomes the version that was written.
 func (c *Client) Write(ctx context.Context, read *Lease, r roster.Roster) error {
 	if !r.Valid() {
-		return fmt.Errorf("the roster %+v is not valid", r)
+		return fmt.Errorf("the list of voters %+v is not valid", r)
 	}
 	next := read.nextSpec(&r, time.Now())
 	text, err := json.Marshal(record{format, read.meta.UID, read.meta.ResourceVersion, r, next.RenewTime})

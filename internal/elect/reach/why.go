@@ -57,7 +57,7 @@ func (t *Target) explain(answers []view.Answer) string {
 	case has(waits) && !has(func(a view.Answer) bool { return a.Report != nil && !waits(a) }):
 		text = "the candidates have no cluster yet"
 	case has(func(a view.Answer) bool { return a.Report != nil }):
-		text = "the cluster has no leader, and waits for a majority of its voters"
+		text = "the cluster has no leader, and waits for a quorum of its voters"
 	case has(func(a view.Answer) bool { return a.Refused }):
 		text = "the members refuse this client"
 	case has(rejects) && t.secret != "":

@@ -52,7 +52,7 @@ func (s *Setting) consult(ctx context.Context, t *Target, w config.Witness) erro
 		if ctx, err = t.WithKeys(ctx); err != nil {
 			return err
 		}
-		why := "either no candidate runs, or one is about to found a cluster, and its log says when"
+		why := "either no candidate runs, or one is about to bootstrap a cluster, and its log says when"
 		return cli.Failf("the witness %s names no running cluster: %s", t.Witness, cmp.Or(t.Why(ctx), why))
 	}
 	for _, v := range r.All() {

@@ -78,7 +78,8 @@ func (p *Process) Meet(ctx context.Context) (first bool, err error) {
 			return false, cli.Usagef("%s is in use by a process that this one cannot share it with: %v. Give both the same settings, stop the other one, or choose another port", p.port.Text, err)
 		case time.Since(began) > warnAfter && !warned:
 			warned = true
-			p.log.Warn("waiting for the process that holds the peer port", "peer", p.addr, "why", err)
+			p.log.Warn("waiting for the process that holds the peer port; if that lasts, stop that process or give "+
+				"both the same settings", "peer", p.addr, "why", err)
 		}
 	}
 }
@@ -108,7 +109,8 @@ func (p *Process) Follow(ctx context.Context, hold func() error) error {
 			heard = time.Now()
 		} else if time.Since(heard) > strangerMax && !warned && ctx.Err() == nil {
 			warned = true
-			p.log.Warn("the peer port is with a process that this one cannot share it with; it goes on with the voters that it knows", "peer", p.addr, "why", err)
+			p.log.Warn("a process with other settings has taken the peer port, so this one uses the voters that it "+
+				"knows; give both the same settings", "peer", p.addr, "why", err)
 		}
 		if !pause(ctx, heard) {
 			return ctx.Err()
@@ -126,7 +128,8 @@ func (p *Process) succeed(hold func() error) error {
 		}
 	}
 	if !p.trust.MayHold(known) {
-		return fmt.Errorf("the process that ran the voter has ended, and its data directory %s is gone or empty; a voter without it might found a second cluster", p.cfg.DataDir)
+		return fmt.Errorf("the process that ran the voter has ended, and its data directory %s is gone or empty; a "+
+			"voter without it might bootstrap a second cluster", p.cfg.DataDir)
 	}
 	if p.trust.Ephemeral {
 		p.cfg.Ephemeral.Witness.Later = true

@@ -75,7 +75,8 @@ func (l *loop) keepVoter(voter Voter) {
 		l.failUnlessEnded(l.ctx, voterError(cmp.Or(voter.Leave(), errors.New("the voter has stopped"))))
 	case <-l.ctx.Done():
 		if err := voter.Leave(); err != nil {
-			l.cfg.Log.Error("the voter has failed", "err", err)
+			l.cfg.Log.Error("the voter has failed while it was stopping; the error says why",
+				"err", err)
 		}
 	}
 }

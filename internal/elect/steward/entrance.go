@@ -50,7 +50,8 @@ func (l *loop) pauseEntries(e *entrance, took election.Time) {
 	}
 	pause := rand.N(pauseMax)
 	if time.Duration(pause) >= time.Second {
-		l.cfg.Log.Warn("pausing before entering further queues, since the service is slow",
+		l.cfg.Log.Warn("pausing before entering further elections, since the cluster is slow; if that lasts, check "+
+			"its load",
 			"for", span(pause), "last_entry_took", span(took), "queues", len(e.waiting))
 	}
 	l.after(time.Duration(pause), func() { e.busy = false })

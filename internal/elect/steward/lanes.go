@@ -42,7 +42,8 @@ func (s *stdio) offerLanes() {
 		}
 		if err != nil {
 			if s.ctx.Err() == nil {
-				s.cfg.Log.Info("no life lanes: if the application is killed with its steward, it is replaced after the TTL", "err", err)
+				s.cfg.Log.Info("if the application is killed together with its steward, the failover takes the TTL",
+					"err", err)
 			}
 			return
 		}
@@ -52,7 +53,8 @@ func (s *stdio) offerLanes() {
 			s.post(func() {
 				s.lanes.held = false
 				s.lanes.arm(false)
-				s.cfg.Log.Warn("the application has closed the descriptor of the life lanes: if it is killed with its steward, it is replaced after the TTL")
+				s.cfg.Log.Warn("the application has closed the descriptor that it got from Veche, so if it is killed " +
+					"together with its steward, the failover takes the TTL; leave unknown descriptors open")
 			})
 		}
 	})

@@ -48,18 +48,19 @@ func NewMetrics(ttl time.Duration) *Metrics {
 		}, []string{"reason"}),
 		margins: prometheus.NewHistogram(prometheus.HistogramOpts{
 			Name: "veche_elect_margin_seconds", Buckets: buckets,
-			Help: "By how much a pause could have been longer without ending a term. A master records the least margin of each TTL, and 0 for a term that runs out.",
+			Help: "How much longer the master could have paused without losing its term. It records the least margin " +
+				"once per TTL, and 0 for a term that runs out.",
 		}),
 		queued: prometheus.NewGauge(prometheus.GaugeOpts{
-			Name: "veche_elect_queued", Help: "Elections in whose queues this candidate is, as the master or behind it.",
+			Name: "veche_elect_queued", Help: "Elections in which this candidate is the master or a standby.",
 		}),
 		takeOvers: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "veche_elect_takeovers_total",
-			Help: "Terms that this candidate has taken over, by the reason that the history has for their end.",
+			Help: "Failovers and handovers to this candidate, by the reason why the previous term ended.",
 		}, []string{"reason"}),
 		unplanned: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "veche_elect_unplanned_takeover_timestamp_seconds",
-			Help: "When this candidate has last taken over after the failure of a process, in an election that is not lasting.",
+			Help: "Unix time at which this candidate last took a lock or a short election over from a failed process.",
 		}, nil),
 	}
 	setting := prometheus.NewGauge(prometheus.GaugeOpts{Name: "veche_elect_ttl_seconds", Help: "The TTL of this candidate."})

@@ -68,16 +68,18 @@ func (m *electionMetrics) Collect(to chan<- prometheus.Metric) {
 			to <- constant(prometheus.CounterValue, metric, help, v, label, value)
 		}
 		gauge("veche_election_vacancies", "1 if this candidate is not in the queue, and so knows of no master. "+
-			"A set counts its shards.", float64(r.vacancies), "election", name)
-		gauge("veche_election_standbys", "1 if this candidate waits behind a master. A set counts its shards.",
+			"For an Erlang set of singletons, it is the number of such shards.", float64(r.vacancies), "election", name)
+		gauge("veche_election_standbys", "1 if this candidate waits behind a master. For an Erlang set of "+
+			"singletons, it is the number of such shards.",
 			float64(r.standbys), "election", name)
 		gauge("veche_election_finished", "1 if the work has finished here, so that no master is missed.",
 			bit(r.wanted == 0), "election", name)
-		counter("veche_election_failures_total", "Take-overs from a master that has failed. "+
-			"A set counts only shards that fail again, and one in each TTL.", float64(r.failures.count), "election", name)
+		counter("veche_election_failures_total", "Failovers to this candidate after a master has failed. "+
+			"An Erlang set of singletons counts only repeated failures, and at most one per TTL.",
+			float64(r.failures.count), "election", name)
 		if r.failures.count > 0 {
-			gauge("veche_election_failure_timestamp_seconds", "When that count has last risen. "+
-				"It shows a change even if each failure restarts the process.",
+			gauge("veche_election_failure_timestamp_seconds", "Unix time of the last failover after a failure. "+
+				"It changes even if each failure restarts the process.",
 				float64(r.failures.date.UnixMilli())/1000, "election", name)
 		}
 	}

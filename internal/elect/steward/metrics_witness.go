@@ -10,13 +10,15 @@ import (
 
 // witnessGauges are the figures of a candidate with a witness.
 var witnessGauges = []witnessGauge{
-	{"veche_witness_held", "1 if this candidate renews the witness for its cluster.",
+	{"veche_witness_held", "1 if this candidate renews the Lease object for its cluster.",
 		func(r *api.WitnessReport) float64 { return bit(r.Held) }},
-	{"veche_witness_cover_seconds", "For how long the cluster may serve without a renewal, as this candidate knows.",
+	{"veche_witness_cover_seconds",
+		"Seconds until the cluster stops unless the Lease object is renewed, as far as this candidate knows.",
 		func(r *api.WitnessReport) float64 { return float64(r.Cover) / 1000 }},
-	{"veche_witness_timeout_seconds", "The timeout of the witness at this candidate.",
+	{"veche_witness_timeout_seconds", "The --witness-timeout of this candidate.",
 		func(r *api.WitnessReport) float64 { return float64(r.Timeout) / 1000 }},
-	{"veche_witness_wait_seconds", "The time until this candidate founds a new cluster, or 0 unless it waits for that.",
+	{"veche_witness_wait_seconds",
+		"Seconds until this candidate bootstraps a new cluster, or 0 if it does not wait for that.",
 		func(r *api.WitnessReport) float64 { return float64(r.Founds) / 1000 }},
 }
 

@@ -79,7 +79,8 @@ func (p *programs) of(m message) *termPrograms {
 }
 
 func (p *programs) warn(m message, why error) {
-	p.cfg.Log.Warn("a program may outlive its term", "election", m.election, "pid", m.pid, "err", why)
+	p.cfg.Log.Warn("a program may outlive its term, since Veche cannot track it; have the job end it", "election",
+		m.election, "pid", m.pid, "err", why)
 }
 
 func (p *programs) takeMark() (mark process.Mark) {
@@ -130,7 +131,8 @@ func (p *programs) notice(n election.Notice) {
 		p.kill(n.Election)
 	}
 	if t := p.terms[n.Election]; n.Kind == election.Released && t != nil {
-		p.cfg.Log.Error("programs of the term have not ended within a TTL, and may run beside the next master", "election", n.Election, "other_users", t.roots.Foreign())
+		p.cfg.Log.Error("programs of the term have not ended within a TTL, and may run beside the next master; find "+
+			"and kill them", "election", n.Election, "other_users", t.roots.Foreign())
 		delete(p.terms, n.Election) // their mark is not used again
 	}
 }
@@ -140,7 +142,8 @@ func (p *programs) kill(name string) {
 	if t := p.terms[name]; !t.killed {
 		t.killed = true
 		if p.pursue(name, t, p.cfg.Grace); p.terms[name] == t {
-			p.cfg.Log.Warn("programs of the term have not ended, so its release waits for up to a TTL", "election", name)
+			p.cfg.Log.Warn("programs of the job have not ended yet, so its release waits for up to a TTL, and the "+
+				"next master with it", "election", name)
 		}
 		if t.Struck {
 			advice := slog.String("to_prevent", pgroup.KilledRemedy)

@@ -31,7 +31,7 @@ func (s *stdio) ready(n string) {
 		ctx, cancel := context.WithTimeout(s.ctx, min(s.cfg.TTL, attemptTime))
 		defer cancel()
 		if err := s.client.Confirm(ctx); err != nil {
-			silent := "no majority of the cluster answers: "
+			silent := "the cluster has no quorum, or is out of reach: "
 			if s.cfg.Store != nil {
 				silent = "the database does not answer: "
 			}

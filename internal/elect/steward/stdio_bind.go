@@ -24,7 +24,8 @@ func (s *stdio) offerBinding() {
 	}
 	listener, err := s.app.Listen()
 	if err != nil {
-		s.cfg.Log.Warn("the programs of a job will be marked only after their start", "err", err)
+		s.cfg.Log.Warn("a job's programs are tracked only after their start, so what one starts at once may outlive "+
+			"the term", "err", err)
 		return
 	}
 	context.AfterFunc(s.ctx, func() { listener.Close() })

@@ -10,7 +10,8 @@ func (s *stdio) markOffspring() {
 	case s.unmarkable:
 	case err != nil:
 		s.unmarkable = true
-		s.cfg.Log.Warn("the application cannot be marked, so what a job starts in the ordinary way outlives it", "err", err)
+		s.cfg.Log.Warn("the application's programs cannot be tracked, so they survive if it dies as the master; "+
+			"start them through the term", "err", err)
 	case s.started != nil && s.app.Hidden():
 		s.unmarkable = true
 		s.cfg.Log.Warn("/proc hides the application (hidepid), so the processes that a job forks outlive it",
@@ -50,6 +51,7 @@ func (s *stdio) endOffspring() {
 			"pids", killed, "to_prevent", remedy+keepApplication)
 	}
 	if !ended {
-		s.cfg.Log.Error("programs of the application have not ended at SIGKILL, and may run beside the next master")
+		s.cfg.Log.Error("programs of the application have not ended at SIGKILL, and may run beside the next master; " +
+			"check this machine's disks and mounts")
 	}
 }

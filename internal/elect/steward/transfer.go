@@ -29,9 +29,10 @@ func (l *loop) transferLeadership(now election.Time) {
 		err := leader.TransferLeadership(l.ctx, to, l.cfg.TTL)
 		l.post(func() {
 			if l.transfer.Tried(l.now()); err != nil {
-				l.cfg.Log.Info("Raft's leadership stays on the master's machine", "why", err)
+				l.cfg.Log.Info("Raft's leader stays on the master's machine, so a failover after its loss takes a "+
+					"little longer", "why", err)
 			} else {
-				l.cfg.Log.Info("moved Raft's leadership off the master's machine")
+				l.cfg.Log.Info("moved Raft's leadership off the master's machine, which speeds up a failover")
 			}
 		})
 	}()

@@ -33,16 +33,17 @@ func (c *setup) verdictText(v *voterlist.Verdict, outdated bool) string {
 	names, list := namesText(v.Names), c.PeersFlag()
 	switch v.Reason {
 	case voterlist.Absent:
-		return fmt.Sprintf("half of the voters have lost their directories. A new cluster is founded once all in %s "+
-			"have met, and waits for %s", list, names)
+		return fmt.Sprintf("half of the voters have lost their directories. A new cluster is bootstrapped once "+
+			"all in %s have met, and waits for %s", list, names)
 	case voterlist.OtherList:
-		return fmt.Sprintf("a cluster is founded once all in %[1]s run with the same list, and %[1]s differs on %s",
+		return fmt.Sprintf("a cluster is bootstrapped once all in %[1]s run with the same list, and %[1]s "+
+			"differs on %s",
 			list, names)
 	case voterlist.OtherToken:
 		return fmt.Sprintf("this voter takes %s for another application, since its cluster token differs", names)
 	case voterlist.Dialed:
-		text := "this voter's directory is empty, and a cluster has dialed it, so it founds no other. " +
-			"It joins that cluster once a majority of it answers"
+		text := "this voter's directory is empty, and a cluster has dialed it, so it bootstraps no other. " +
+			"It joins that cluster once that has a quorum"
 		if c.Claimed() {
 			text += ". If that cluster is gone for good, remove " + filepath.Join(c.DataDir, datadir.ClaimedName)
 		}
@@ -50,9 +51,10 @@ func (c *setup) verdictText(v *voterlist.Verdict, outdated bool) string {
 	case voterlist.MayLive:
 		return c.mayLiveText(v, outdated)
 	case voterlist.HoldsKeys:
-		return fmt.Sprintf("the cluster of %s has lost its majority, and is not replaced, since its stored keys would be "+
-			"lost. Start its voters with the directories that they had last%s. To give the keys up instead, %s. "+
-			"Only directories that outlast deploys prevent this", names, c.lostText(v.Outage), c.moveText(v.Names))
+		return fmt.Sprintf("the cluster of %s has lost its quorum, and is not replaced, since its stored keys "+
+			"would be lost. Start its voters with the directories that they had last%s. To give the keys up "+
+			"instead, %s. Only directories that outlast deploys prevent this", names, c.lostText(v.Outage),
+			c.moveText(v.Names))
 	case voterlist.OtherCluster:
 		return fmt.Sprintf("this voter's directory has stored keys, and another cluster runs on %[1]s. If that is another "+
 			"environment, correct the list in %[2]s. Otherwise only the keys of one of the two can stay. If this directory "+
@@ -60,7 +62,8 @@ func (c *setup) verdictText(v *voterlist.Verdict, outdated bool) string {
 			"is ready. If theirs are the right ones, restart this voter with the directory that belongs to them, or %[3]s",
 			names, list, c.moveText([]string{c.Name}))
 	case voterlist.WaitingOut:
-		return "half of the voters have lost their directories; a new cluster is founded once the longest TTL has passed"
+		return "half of the voters have lost their directories; a new cluster is bootstrapped once the longest TTL " +
+			"has passed"
 	case voterlist.NoNameShared:
 		return fmt.Sprintf("the list in %s names neither this node nor a member of its cluster, so the node does not "+
 			"vote, and joins no other cluster. Correct the list, and restart the node; a move needs a list of both sets "+
@@ -95,22 +98,23 @@ func (c *setup) mayLiveText(v *voterlist.Verdict, outdated bool) string {
 	case o.Moved:
 		return c.movedText(o)
 	case o.Unlisted && !outdated:
-		return fmt.Sprintf("the cluster has no majority without %[1]s. A voter that the list in %[2]s omits keeps "+
-			"its vote until that takes effect. Start %[1]s again with this list, and wait until veche status says that no "+
-			"majority needs them%[3]s", namesText(o.Missing), c.PeersFlag(), c.lostText(o))
+		return fmt.Sprintf("the cluster has no quorum without %[1]s. A voter that the list in %[2]s omits keeps "+
+			"its vote until the new list is in effect. Start %[1]s again with the new list, and wait until veche "+
+			"status says that no quorum needs them%[3]s", namesText(o.Missing), c.PeersFlag(), c.lostText(o))
 	case !outdated:
-		return fmt.Sprintf("the cluster has no majority without %s. Start those voters with the directories that they "+
+		return fmt.Sprintf("the cluster has no quorum without %s. Start those voters with the directories that they "+
 			"had last%s", namesText(o.Missing), c.lostText(o))
 	}
-	return fmt.Sprintf("this voter's directory is empty or outdated, and the cluster of %s has no majority to take it in. "+
-		"Start %s with the directories that they had last%s", namesText(o.Survivors), namesText(o.Missing), c.lostText(o))
+	return fmt.Sprintf("this voter's directory is empty or outdated, and the cluster of %s has no quorum to "+
+		"take it in. Start %s with the directories that they had last%s", namesText(o.Survivors),
+		namesText(o.Missing), c.lostText(o))
 }
 
 // movedText is mayLiveText if host names may have moved.
 func (c *setup) movedText(o *voterlist.Outage) string {
 	text := fmt.Sprintf("half of the voters or more answer at their host names without their directories. A name may have "+
-		"moved while its old voter is only cut off, so no new cluster is founded. Start %s with the directories that they "+
-		"had last", namesText(o.Missing))
+		"moved while its old voter is only cut off, so no new cluster is bootstrapped. Start %s with the directories "+
+		"that they had last", namesText(o.Missing))
 	if o.Keys {
 		return text + c.lostText(o) + ". To give the stored keys up instead, " + c.moveText(o.Survivors)
 	}

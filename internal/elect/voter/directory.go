@@ -34,7 +34,7 @@ func (m *member) makeWay(cluster string, hadSeat bool) error {
 	c, dir := m.cfg, m.cfg.DataDir
 	if !datadir.Exists(dir, "identity") {
 		if hadSeat {
-			m.Log.Warn("this voter's directory was empty, so it takes its seat again as a new member; "+
+			m.Log.Warn("this voter's directory was empty, so it rejoins as a new member; "+
 				"if that happens at each deploy, give it a directory that lasts", "dir", dir)
 		}
 		return nil
@@ -49,13 +49,13 @@ func (m *member) makeWay(cluster string, hadSeat bool) error {
 	}
 	switch {
 	case cluster == "":
-		m.Log.Warn("half of the voters have lost their directories, and no key is stored, so a new cluster is founded; "+
-			"the old files are in "+kept, "dir", dir)
+		m.Log.Warn("half of the voters have lost their directories, and no key is stored, so a new cluster is "+
+			"bootstrapped; the old files are in "+kept, "dir", dir)
 	case cluster != own.Cluster:
 		m.Log.Warn("this voter's directory belongs to another cluster than the one that runs, so it joins that as a new "+
 			"member; the old files are in "+kept+", with the keys that the other cluster had", "dir", dir)
 	case hadSeat, slices.Contains(m.Host.Status().Config.Voters, m.Self):
-		m.Log.Warn(fmt.Sprintf("this voter's directory was outdated, so it takes its seat again as a new member; "+
+		m.Log.Warn(fmt.Sprintf("this voter's directory was outdated, so it rejoins as a new member; "+
 			"the old files are in %s, and may be removed", kept), "dir", dir)
 	default: // it has had no vote, and each slow restart would leave a copy
 		c.spent = kept
@@ -74,7 +74,8 @@ func (m *member) wasRemovedByOperator() bool {
 // stayOut records that an operator has removed this voter, and returns the error with which it ends.
 func (m *member) stayOut() error {
 	if err := datadir.Mark(m.cfg.DataDir, datadir.RemovedName); err != nil {
-		m.Log.Warn("the data directory does not record the removal, so the next start joins again", "err", err)
+		m.Log.Warn("the data directory does not record the removal, so the next start joins again; check that it is "+
+			"writable and has space", "err", err)
 	}
 	return m.cfg.outError()
 }
@@ -105,7 +106,8 @@ func (m *member) Prepare(d daemon.Disk) (startOver bool, err error) {
 		m.listed.hears.Store(hearsNothing)
 	}
 	if err := datadir.WriteAddress(c.DataDir, c.PeerAddr("")); err != nil {
-		m.Log.Warn("the data directory does not record this voter's address", "err", err)
+		m.Log.Warn("the data directory does not record this voter's address; check that it is writable and "+
+			"has space", "err", err)
 	}
 	if c.spent != "" && os.RemoveAll(c.spent) == nil {
 		c.spent = ""

@@ -120,7 +120,8 @@ func (n *node) execute(ctx context.Context, command []byte) (*store.Result, erro
 
 func (n *node) warnUnopened(opener string, err error) {
 	if err != nil {
-		n.m.Log.Warn("the new cluster cannot set its first token; trying again", "err", err)
+		n.m.Log.Warn("the new cluster cannot set its first token; trying again. Until that works, there is no "+
+			"master; check that all voters run", "err", err)
 		return
 	}
 	for _, m := range n.Status().Config.Members {

@@ -54,7 +54,7 @@ func (c *setup) planText(p *voterlist.Plan) string {
 		}
 		return "the voters are changing to " + names + ", since all of them run with that list"
 	case voterlist.Replaces:
-		return cli.Printable(p.Names[0] + " is taking the seat of " + p.Names[1] + ", which is silent")
+		return cli.Printable(p.Names[0] + " is replacing " + p.Names[1] + ", which is silent")
 	case voterlist.Dropped:
 		return "the cluster is dropping the silent members without a vote: " + names
 	}
@@ -78,7 +78,7 @@ func (c *setup) fixedText(cluster *voterlist.Cluster) string {
 	slices.Sort(missing)
 	slices.Sort(all)
 	text := fmt.Sprintf("%s leaves out further voters: %s. They run without a list, so they keep their votes until "+
-		"veche member remove. If all listed voters lose their data directories, they can found a second cluster. "+
+		"veche member remove. If all listed voters lose their data directories, they can bootstrap a second cluster. "+
 		"Give every voter the whole list", c.PeersFlag(), strings.Join(missing, ", "))
 	if c.VoterCommand != nil && c.ListSetting == "" {
 		text += ", and start this one with: " + c.VoterCommand(cli.FlagText("peers", strings.Join(all, ",")))

@@ -112,7 +112,7 @@ func (s *search) takeSeat(ctx context.Context, leader *voterlist.Node, step rejo
 		change.Kind, change.Peer = "add-learner", c.AdvertisePeer
 		change.ID = api.ID(voterlist.JoinerID(c.Name, datadir.Random64()))
 	default:
-		const text = "this voter's directory is empty or outdated; it takes its seat again once the old member is silent"
+		const text = "this voter's directory is empty or outdated; it rejoins once the old member is silent"
 		if s.told != text {
 			s.m.Log.Info(text, "dir", c.DataDir)
 		}
@@ -130,7 +130,8 @@ func (s *search) takeSeat(ctx context.Context, leader *voterlist.Node, step rejo
 	}
 	if err != nil && err.Error() != s.told {
 		s.told = err.Error()
-		s.m.Log.Warn("the cluster does not take this voter yet; trying again", "err", view.ChangeText(err))
+		s.m.Log.Warn("the cluster does not take this voter yet; trying again. If that lasts, check that the other "+
+			"voters have a quorum", "err", view.ChangeText(err))
 	}
 	return o, nil
 }

@@ -18,7 +18,8 @@ func (m *member) letOthersIn() {
 		others := m.otherVoters()
 		if !rules.Waits(millis(time.Since(began)), others) {
 			if logged && slices.ContainsFunc(others, func(o rejoin.Other) bool { return o.Returning }) {
-				m.Log.Warn("this voter stops, although another one has not got its vote back")
+				m.Log.Warn("this voter stops, although another one is still rejoining, so the cluster has no quorum " +
+					"until this one starts again")
 			}
 			return
 		}

@@ -37,7 +37,7 @@ func (n *node) awaitCover(ctx context.Context) error {
 		case <-n.m.Host.Done():
 			return host.ErrStopped
 		case <-ctx.Done():
-			return fmt.Errorf("%w: the cluster does not hold its witness: %w", host.ErrNoLeader, ctx.Err())
+			return fmt.Errorf("%w: the Lease object was not renewed in time: %w", host.ErrNoLeader, ctx.Err())
 		}
 	}
 	return nil

@@ -34,7 +34,7 @@ func largeCommand() *cobra.Command {
 	size := cli.ByteSize(12 << 30)
 	cmd := &cobra.Command{
 		Use:   "large",
-		Short: "Measure a new member's catch-up and fail-over with more data than memory",
+		Short: "Measure a new member's catch-up and failover with more data than memory",
 		Long:  largeLong,
 		Args:  cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

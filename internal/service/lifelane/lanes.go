@@ -107,7 +107,8 @@ func (l *Lanes) release(address string, err error) {
 	l.refused[address] = refusals{since, now.Add(min(now.Sub(since), refusedMax))}
 	if now.Sub(since) >= refusedBriefly && !l.told {
 		l.told = true
-		l.log.Info("a server takes no life lane; without one, an application that is killed with its steward is replaced after the TTL", "server", address, "why", string(why))
+		l.log.Info("a server takes no life lane, the connection that shows a crash at once; if the application is "+
+			"killed together with its steward, the failover may take the TTL", "server", address, "why", string(why))
 	}
 }
 

@@ -33,9 +33,9 @@ func (s *Monitor) examine(ctx context.Context) {
 // progress sends the verdict.
 func (g gatherer) progress(st *service.State) {
 	v := &st.Verdict
-	g.gauge("veche_writes_blocked", "1 while writes wait, since no majority of the voters stores them in time.", bit(v.Blocked))
+	g.gauge("veche_writes_blocked", "1 while writes wait, since no quorum stores them in time.", bit(v.Blocked))
 	g.gauge("veche_progress_relieved",
-		"1 while this member is not ready, since it is stuck, behind or slow and others do better.",
+		"1 while this member reports itself as not ready, since it is stuck, behind or slow and others are healthy.",
 		bit(v.Relieved))
 	for _, f := range v.Findings {
 		g.gauge("veche_member_waited_seconds", "How long work has waited at a member that is stuck, behind or slow. The cause is deleted, disk, state_machine, link, behind or slow.",

@@ -47,7 +47,8 @@ var (
 	// ErrTick is returned for a Tick that another one has overtaken, or that is too long.
 	ErrTick = errors.New("the clock of the store is not where this tick begins, or would go too far")
 	// ErrTxnCost is returned for a Txn that exceeds TxnCostMax.
-	ErrTxnCost = errors.New("the transaction reads or compares more than its budget (64 MiB plus the size of the store; 64 MiB while a member runs an older release); use separate requests")
+	ErrTxnCost = errors.New("the transaction reads or compares more than its budget (64 MiB plus the size of the " +
+		"store); use separate requests")
 	// ErrNotReadOnly is returned by ReadTxn for a Txn that may write.
 	ErrNotReadOnly = errors.New("the transaction writes and cannot be served as a read")
 	// ErrSnapshotMalformed is returned by Restore for bytes that are not a snapshot of

@@ -52,7 +52,7 @@ type Roster struct {
 
 	// Timeout is the longest one of the members. It is 0 if they do not stop by themselves, as up to e475cb19.
 	Timeout Millis `json:"timeout,omitempty"`
-	Holder  string `json:"holder,omitempty"` // the pod that renews it, for operators
+	Holder  string `json:"holder,omitempty"` // the pod that holds it, for operators
 }
 
 // Blank reports whether the Roster says nothing: it is new, or something has reset it.

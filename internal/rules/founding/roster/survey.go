@@ -69,8 +69,8 @@ func (c Cause) String() string {
 		Foreign:  "a candidate with other settings may have a cluster",
 		Majority: "too few voters are known to be gone",
 		Silent:   "a pod that may have a steward has not answered",
-		Seated:   "the roster is blank, and a candidate is still a member",
-		Unknown:  "the roster is blank, and there is no list of all pods",
+		Seated:   "the Lease object was reset, and a candidate is still a member",
+		Unknown:  "the Lease object was reset, and there is no list of all pods",
 	}[c]
 }
 

@@ -38,21 +38,24 @@ func explainObstacle(o roster.Obstacle, s *roster.Survey, replies []Reply, waite
 	}
 	switch {
 	case o.Cause == roster.Live && s.Roster.Blank():
-		return "the roster in the Lease is blank, and a cluster runs in " + few(o.Pods) +
-			"; its leader must write the roster again"
+		return "the Lease object was reset, and a cluster runs in " + few(o.Pods) +
+			"; its leader must write that object again"
 	case o.Cause == roster.Live && !s.Roster.Timed():
 		return "a cluster with --peers kubernetes: runs in " + few(o.Pods) + ", and this release cannot join it; " +
 			"stop all its candidates, or move them to --witness with the release 6506bfc4 first"
 	case o.Cause == roster.Live:
 		return "a cluster runs in " + few(o.Pods) + ", and this candidate has not reached its leader"
 	case o.Cause == roster.Foreign:
-		return "no cluster is founded while candidates with other settings may have one; finish the deploy, or roll it back. They are in " + few(silent)
+		return "no cluster is bootstrapped while candidates with other settings may have one; finish the deploy, or " +
+			"roll it back. They are in " + few(silent)
 	case o.Cause == roster.Silent:
 		return "a new cluster needs an answer from each pod that may have a steward; waiting for " + few(silent) + advice
 	case o.Cause == roster.Majority && silent != nil:
-		return "the cluster has no leader here, and cannot begin again while a majority of its voters may run; waiting for " + few(silent) + advice
+		return "the cluster has no leader here, and cannot be bootstrapped anew while a quorum of its voters may " +
+			"run; waiting for " + few(silent) + advice
 	case o.Cause == roster.Unknown:
-		return "the roster in the Lease is blank, and its last cluster had members without --witness; a new one needs the list of pods"
+		return "the Lease object was reset, and its last cluster had members without --witness; a new cluster " +
+			"must first see all pods, so give the pods' Role the verb list for pods"
 	case o.Cause != roster.None:
 		return "the voters in " + few(o.Pods) +
 			" run, but have no leader; check that they reach each other and the API server"
