@@ -56,7 +56,7 @@ func (t *term) startProgram(cmd *exec.Cmd, binder string) error {
 		return ErrDeposed
 	}
 	if err == nil && unheld != nil {
-		t.link.steward.cfg.Logger.Warn("a program was tracked only after its start, so what it has started at once "+
+		t.link.steward.cfg.Logger.Warn("a program was marked only after its start, so what it has started at once "+
 			"may outlive the term", "election", t.held.Election, "why", unheld)
 	}
 	return err

@@ -73,7 +73,7 @@ func TestGuards_WarnInAnotherNamespace(t *testing.T) {
 	t.Parallel()
 	for wrapper, warning := range map[string]string{
 		strings.Join(asProcess1, " "):   "cannot find the application's processes",
-		"unshare --map-root-user --net": "tracked only after their start",
+		"unshare --map-root-user --net": "marked only after their start",
 	} {
 		c := startScript(t, nil, "1h", "VECHE_BIND=1 "+wrapper+` "$@" --stdio; true`)
 		c.write(fmt.Sprint("hello 1 ", c.pid))

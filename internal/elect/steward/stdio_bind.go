@@ -24,7 +24,7 @@ func (s *stdio) offerBinding() {
 	}
 	listener, err := s.app.Listen()
 	if err != nil {
-		s.cfg.Log.Warn("a job's programs are tracked only after their start, so what one starts at once may outlive "+
+		s.cfg.Log.Warn("a job's programs are marked only after their start, so what one starts at once may outlive "+
 			"the term", "err", err)
 		return
 	}
