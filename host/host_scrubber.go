@@ -1,6 +1,7 @@
 package host
 
 import (
+	"errors"
 	"time"
 
 	"veche/internal/consensus/replica"
@@ -17,10 +18,11 @@ type scrubbing struct {
 	due     chan struct{} // signals that the repairer has read all values
 	renew   chan struct{} // signals that the loop is to queue a renewal
 	renewed chan error    // has the writer's result
+	awaited bool          // the loop has asked for the whole log; it belongs to the loop
 }
 
 func newScrubbing() scrubbing {
-	return scrubbing{make(chan struct{}, 1), make(chan struct{}, 1), make(chan error, 1)}
+	return scrubbing{make(chan struct{}, 1), make(chan struct{}, 1), make(chan error, 1), false}
 }
 
 // runScrubber checks and repairs the files of the log until the Host stops. If there is a repairer, that sets the
@@ -77,24 +79,47 @@ func (h *Host) renewSnapshot(g raft.GroupID) {
 func (h *Host) renewLog() error {
 	signal(h.scrubbing.renew)
 	signal(h.signal)
-	select {
-	case err := <-h.scrubbing.renewed:
-		if err == nil {
-			h.log.Info("the log is written again", "group", h.group)
-		} else if s := h.latest(); raft.Index(h.applied.Load()) > s.Snapshot {
-			h.renewSnapshot(h.group) // a shorter log may fit
+	for limit := time.After(renewalWait); ; {
+		select {
+		case err := <-h.scrubbing.renewed:
+			if err == nil {
+				h.log.Info("the log is written again", "group", h.group)
+			} else if s := h.latest(); raft.Index(h.applied.Load()) > s.Snapshot {
+				h.renewSnapshot(h.group) // a shorter log may fit
+			}
+			return err
+		case <-limit:
+			select {
+			case <-h.scrubbing.renew:
+				return errNoRenewal
+			default: // the writer has it
+			}
+		case <-h.stop:
+			return ErrStopped
 		}
-		return err
-	case <-h.stop:
-		return ErrStopped
 	}
 }
 
-// queueRenewal is called by the loop once it has queued all writes of the core.
+var errNoRenewal = errors.New("the log is damaged, and no snapshot has replaced that part of it yet")
+
+// queueRenewal is called by the loop once it has queued all writes of the core. The renewal waits until all entries
+// are in memory, or are replaced by a snapshot.
 func (h *Host) queueRenewal() {
+	if len(h.scrubbing.renew) == 0 {
+		h.scrubbing.awaited = false
+		return
+	}
+	entries, whole := h.core.WholeLog()
+	if !whole {
+		if !h.scrubbing.awaited {
+			signal(h.signal) // the next turn begins to load them
+		}
+		h.scrubbing.awaited = true
+		return
+	}
 	select {
 	case <-h.scrubbing.renew:
-		_, _, entries := h.core.Core().Log()
+		h.scrubbing.awaited = false
 		h.queueRecords([]wal.Record{{Group: renewal, Write: raft.Write{Seq: h.written.seq, Commit: h.written.commit, Entries: entries}}})
 	default:
 	}

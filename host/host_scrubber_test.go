@@ -19,10 +19,14 @@ func TestScrubber_RepairsEveryFile(t *testing.T) {
 		name             string
 		members, writers int
 		full             bool
-	}{{"idle", 1, 0, false}, {"busy", 3, 4, false}, {"full", 1, 0, true}} {
+		memory           int // of the applied log
+	}{
+		{"idle", 1, 0, false, 0}, {"busy", 3, 4, false, 0}, {"full", 1, 0, true, 0},
+		{"idle with one entry", 1, 0, false, 1}, {"busy with one entry", 3, 4, false, 1}, {"full with one entry", 1, 0, true, 1},
+	} {
 		t.Run(tc.name, func(t *testing.T) {
 			testenv.Bubble(t, func(t *testing.T) {
-				v := newTown(t, tc.members, func(c *Config) { c.Raft.LeaseReads, c.SnapshotBytes = true, 1<<10 })
+				v := newTown(t, tc.members, func(c *Config) { c.Raft.LeaseReads, c.SnapshotBytes, c.LogMemoryBytes = true, 1<<10, tc.memory })
 				v.startAll()
 				began := time.Now()
 				write := func(prefix int) {
@@ -45,7 +49,11 @@ func TestScrubber_RepairsEveryFile(t *testing.T) {
 					writers.Go(func() { <-time.After(scrubFirst - time.Since(began)); write(k + 1) })
 				}
 				writers.Wait()
-				<-time.After(2*scrubFirst + 10*time.Second - time.Since(began))
+				scrubs := time.Duration(2)
+				if tc.memory != 0 && !tc.full {
+					scrubs = 1 // the first waits for its snapshot
+				}
+				<-time.After(scrubs*scrubFirst + 10*time.Second - time.Since(began))
 				for _, s := range v.seats {
 					v.stop(s)
 				}

@@ -23,7 +23,10 @@ func (h *Host) runKeeper() {
 		h.mu.Unlock()
 		for _, w := range work {
 			k.Do(w)
-			if err := w.Err(); err != nil && err.Error() != logged {
+			if err := w.Err(); err != nil && w.ReadsLog() {
+				h.log.Warn("a part of the log could not be read, so a snapshot replaces it", "group", h.group, "err", err)
+				signal(h.scrubbing.due)
+			} else if err != nil && err.Error() != logged {
 				logged = err.Error()
 				h.log.Warn("a snapshot file could not be read or written; trying again", "group", h.group, "err", err)
 			}

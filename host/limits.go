@@ -74,6 +74,8 @@ const (
 	// scrubFirst is the time from the start, or from a scrub that has failed, to the next. scrubEvery is the usual one.
 	scrubFirst = time.Minute
 	scrubEvery = 6 * time.Hour
+	// renewalWait is how long the repair of the log waits for the snapshot that replaces its damaged entries.
+	renewalWait = 5 * time.Minute
 	// A scrub reads pieces of scrubPiece, with scrubRest after each, so that it takes under 1 % of a core.
 	scrubPiece = 1 << 20
 	scrubRest  = 200 * time.Millisecond

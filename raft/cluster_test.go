@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"testing"
@@ -31,7 +32,8 @@ type node struct {
 	outcomes []Outcome
 	wake     Time
 	boot     Boot
-	diskSlow bool // writes do not become durable
+	load     Index // the latest Output.Load
+	diskSlow bool  // writes do not become durable
 
 	files   map[Index]stateFile // snapshots, by their index
 	fetch   *Fetch              // the snapshot that its host is fetching
@@ -131,7 +133,7 @@ func (c *cluster) step(n *node, in Input) {
 	}
 	n.outcomes = append(n.outcomes, o.Outcomes...)
 	c.trace = append(c.trace, o.Events...)
-	n.wake = o.Wake
+	n.wake, n.load = o.Wake, cmp.Or(o.Load, n.load)
 }
 
 // tick advances the time by one millisecond: writes become durable, messages arrive,

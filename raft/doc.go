@@ -55,6 +55,10 @@
 // is damaged and another is dead. One case cannot be detected while the other members are down: an old copy of a
 // directory, from a time when its server was the only voter.
 //
+// A host may keep only the end of the log in memory (unload.go). The core still never reads a disk: it asks for the
+// entries that a peer lacks. Sending a snapshot instead would be simpler, but would cost the whole state whenever a
+// member lags at a change of the leader.
+//
 // The feature floor rises when a new feature is first used, not when the last member is upgraded (floor.go). So an
 // upgrade needs no finalizing step, and the way back stays open. The cost is that one client request can close that
 // way.

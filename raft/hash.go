@@ -54,6 +54,9 @@ func (c *Core) Hash() uint64 {
 	d.cluster(c.hard.Cluster)
 	d.word(uint64(c.log.base))
 	d.word(uint64(c.log.baseTerm))
+	for i := c.log.base + 1; i <= c.log.unloaded(); i++ {
+		d.word(uint64(c.log.unloadedTerm(i))<<32 | uint64(c.log.sizes[i-c.log.base-1]))
+	}
 	for k := range c.log.entries {
 		d.entry(&c.log.entries[k])
 	}

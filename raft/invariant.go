@@ -20,6 +20,7 @@ func (c *Core) checkInvariants() {
 	c.must(c.commit <= last, "the commit index is beyond the end of the log")
 	c.must(c.applied <= c.commit, "an entry was applied before it was committed")
 	c.must(c.log.base <= c.snap.Index, "the log was cut beyond the newest snapshot")
+	c.must(c.log.unloaded() <= c.applied, "an entry has left memory before it was applied")
 	c.must(c.snap.Index <= c.applied, "the newest snapshot is beyond the last applied entry")
 	c.must(c.disk.persisted <= last, "the persisted index is beyond the end of the log")
 	c.must(c.disk.durable <= c.disk.issued, "a write that was never handed out is confirmed")

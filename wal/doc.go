@@ -49,8 +49,8 @@
 //
 // Where to start reading: log.go, then recover.go for what happens at start and
 // salvage.go for what is saved from damage; scrub.go and renew.go for damage while the log
-// is open, and place.go for deleted files; frame.go and snapshot.go for the
-// bytes; memfs.go and memfault.go for the disk of the simulator.
+// is open, entries.go for reading it then, and place.go for deleted files;
+// frame.go and snapshot.go for the bytes; memfs.go and memfault.go for the disk of the simulator.
 //
 // After a power cut, the torn write at the end of the log is erased, since it was never acknowledged. If the disk
 // has also damaged the last synced batch, that batch can pass for a torn write, and only other members still have

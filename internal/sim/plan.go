@@ -62,6 +62,7 @@ const (
 	streamHolders  = 5 << 16
 	streamWatchers = 6 << 16
 	streamLanes    = 7 << 16
+	streamMemory   = 8 << 16
 )
 
 // prepare draws the plan of the seed, and schedules what the Options do not leave out.

@@ -83,7 +83,7 @@ func (p *Player) Entries(all []EntryLook, i, most int) []EntryLook {
 		last = int(m.last())
 	} else if n.group != nil { // a lab's core may have cut its log and written nothing yet
 		base, _, entries := n.group.Core().Log()
-		last, cut = min(last, int(base)+len(entries)), int(base)
+		last, cut = min(last, int(n.group.Core().Unloaded())+len(entries)), int(base)
 	}
 	for k := max(cut+1, last-most+1); k <= last; k++ {
 		e := EntryLook{Index: raft.Index(k), Term: m.terms[k]}

@@ -93,6 +93,7 @@ type World struct {
 	snapshotBytes    int
 	logBytes         int   // raft.Config.MaxLogBytes
 	logFactors       []int // by node, for those with more memory; tests set it
+	logMemory        int   // of the applied log in memory; 0 for all
 	trailBytes       int   // of the log before a snapshot that are kept
 	segmentBytes     int64
 	appendBytes      int
@@ -205,6 +206,9 @@ func (w *World) draw() {
 		if w.opt.Seed%4 == 0 {
 			w.logBytes = max(2*w.snapshotBytes, 2<<10) // so that slow members fill their logs
 		}
+	}
+	if m := NewRand(w.opt.Seed, streamMemory); m.Chance(2, 3) {
+		w.logMemory = int(m.LogBetween(1, 8<<10)) // mostly less than an entry or two
 	}
 	w.segmentBytes = r.LogBetween(4<<10, 64<<10)
 	if r.Chance(1, 2) {

@@ -29,6 +29,8 @@
 // last one of its member. So a command survives a crash of the leader and is applied
 // exactly once, and the commands of a member are applied in their order.
 //
+// Applied entries may leave memory, and are read from the log again when something needs them; see unload.go.
+//
 // Members that have applied the same entries compare digests of their data; see digest.go.
 //
 // The package must never end a request twice, acknowledge a command that was not applied,

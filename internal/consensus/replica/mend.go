@@ -79,8 +79,7 @@ func (l *Loop) deliverMended(out *Effects) {
 		switch g := l.group(m.Group); {
 		case g == nil:
 		case m.To == g.self:
-			_, _, entries := g.core.Log()
-			out.Values = append(out.Values, raft.Message{From: g.self, Append: raft.Append{Entries: commandsIn(entries)}})
+			g.loading.mend = true
 		case g.cfg.Raft.Level >= raft.LevelRoom:
 			g.send(m.To, m, out)
 		}

@@ -234,7 +234,8 @@ func (g *Group) askChunks(now raft.Time, out *Effects) {
 func (g *Group) finishFetch(out *Effects) {
 	g.fetch.state = fetchFinishing
 	w := g.keeperWork(workFinish, out)
-	_, _, w.log = g.core.Log()
+	base, _, entries := g.core.Log()
+	w.first, w.last, w.log = base+1, g.core.Unloaded(), entries
 }
 
 // end returns the offset after the last slot.

@@ -10,7 +10,8 @@ import (
 )
 
 // Keeper reads the snapshot files that peers fetch, and writes those that this process
-// receives: it carries out SnapshotWork. It belongs to one goroutine, which need not be the
+// receives: it carries out SnapshotWork. It also reads the entries that are only on disk.
+// It belongs to one goroutine, which need not be the
 // Loop's, and must be closed.
 type Keeper struct {
 	// Annex, if not nil, is that of the only group. Set it before the first work.
@@ -85,6 +86,8 @@ func (k *Keeper) Do(w *SnapshotWork) {
 		k.write(w)
 	case workFinish:
 		k.finish(w)
+	case workLoad:
+		w.log, w.err = k.load(w)
 	case workPause:
 		k.closeReceiver(w, (*wal.SnapshotReceiver).Close)
 	case workDrop:
@@ -258,7 +261,10 @@ func (k *Keeper) lacks(a *receivingSnapshot, w *SnapshotWork) bool {
 			return false
 		}
 	}
-	own := Outgoing{View: k.View, Commands: func() []raft.Entry { return commandsIn(w.log) }}
+	own := Outgoing{View: k.View, Commands: func() []raft.Entry {
+		older, _ := k.load(w) // what cannot be read is no copy
+		return commandsIn(append(older, w.log...))
+	}}
 	if a.annex, w.err = lacking(k.Annex, a.r, own); w.err != nil || a.annex == nil || a.annex.Size() == 0 {
 		return false
 	}
@@ -292,7 +298,9 @@ type SnapshotWork struct {
 	request *raft.SnapshotAnnex // workRead: nil for the file itself
 	data    []byte              // workWrite; the result of workRead
 	sum     uint32              // the CRC-32C of data
-	log     []raft.Entry        // workFinish: the entries that the file will replace
+	log     []raft.Entry        // workFinish: the entries in memory that the file will replace; the result of workLoad
+
+	first, last raft.Index // workLoad, workFinish: the entries that are only on disk
 
 	// Results; workRead also sets data and sum, and workOpen offset.
 	total    uint64    // workRead: the size of the file
@@ -307,15 +315,16 @@ type SnapshotWork struct {
 type workKind uint8
 
 const (
-	workPin     workKind = 1 // open a file for reading, and keep it when it is replaced
-	workRead    workKind = 2 // read a chunk
-	workRelease workKind = 3 // close the file
-	workOpen    workKind = 4 // begin to receive a file, or resume it
-	workWrite   workKind = 5 // write a chunk
-	workFinish  workKind = 6 // verify the whole file and make it durable
-	workPause   workKind = 7 // stop receiving, and keep what was received
-	workDrop    workKind = 8 // stop receiving, and delete what was received
-	workEndLoan workKind = 9 // release the Lender of a file that stays open
+	workPin     workKind = 1  // open a file for reading, and keep it when it is replaced
+	workRead    workKind = 2  // read a chunk
+	workRelease workKind = 3  // close the file
+	workOpen    workKind = 4  // begin to receive a file, or resume it
+	workWrite   workKind = 5  // write a chunk
+	workFinish  workKind = 6  // verify the whole file and make it durable
+	workPause   workKind = 7  // stop receiving, and keep what was received
+	workDrop    workKind = 8  // stop receiving, and delete what was received
+	workEndLoan workKind = 9  // release the Lender of a file that stays open
+	workLoad    workKind = 10 // read entries of the log
 )
 
 // snapshotFile identifies a snapshot of a group.

@@ -123,7 +123,8 @@ type node struct {
 	up        bool
 	boot      raft.Boot
 	disk      raft.Restored
-	fs        *wal.MemFS // for snapshot files only
+	fs        *wal.MemFS // for snapshot files only, unless logged is set
+	logged    bool       // the log has the records too
 	log       *wal.Log
 	keeper    *Keeper
 	lazy      bool // the Applier does nothing
@@ -167,6 +168,7 @@ func (w *world) boot(n *node) {
 	if w.tweak != nil {
 		w.tweak(&cfg)
 	}
+	n.logged = cfg.LogMemoryBytes != 0
 	disk := n.disk
 	disk.Entries = slices.Clone(disk.Entries)
 	n.fs.Kill()
@@ -265,6 +267,11 @@ func (w *world) sync(n *node) {
 	}
 	for _, r := range n.unsynced {
 		n.save(r)
+	}
+	if n.logged {
+		if err := errors.Join(n.log.Append(n.unsynced), n.log.Sync()); err != nil {
+			w.t.Fatal(err)
+		}
 	}
 	n.loop.Persisted(1, n.unsynced[len(n.unsynced)-1].Write.Seq)
 	n.unsynced, n.wake = nil, w.now

@@ -25,6 +25,10 @@ type Scope struct {
 	Apart      bool // after Start, all messages between servers 1 and 2 are lost
 	OneEntry   bool // an AppendEntries carries one entry
 
+	// Unloads keeps only the last entry in memory, as far as the core allows. The disk returns the others at once.
+	// With LosesLog it does not if a snapshot can replace them.
+	Unloads, LosesLog bool
+
 	// Leases makes voters promise, so that leaders have leases. Time stands still: a server
 	// campaigns only if it waits for a moment at most, so only a death ends a promise.
 	Leases bool
@@ -90,6 +94,7 @@ func Scopes() []Scope {
 	replace := [][]raft.Change{{{Kind: raft.ChangeRemove, Member: raft.Member{ID: 3}}, {Kind: raft.ChangePromote, Member: raft.Member{ID: 4}, Force: true}}}
 	leads := []string{"elect 1 by 2 3", "settle"}
 	heard := []string{"elect 1 by 2 3", "settle", "beat 1", "settle"} // so followers can confirm their own reads
+	lags := []string{"elect 1 by 2", "append 1 to 2", "propose 1", "append 1 to 2", "forget"}
 	all, others := []int{1, 2, 3}, []int{2, 3}
 	return []Scope{
 		{Name: "founding", About: "a cluster is founded, with two lost disks, any restarts, late answers, and lists that become shorter",
@@ -153,6 +158,12 @@ func Scopes() []Scope {
 			Voters: 3, Channel: 2,
 			Start:  []string{"elect 1 by 2", "propose 1", "append 1 to 2", "snapshot 1", "forget"},
 			Budget: Budget{Campaigns: 2, Crashes: 1, Snapshots: 1, Beats: 1}},
+		{Name: "unloaded", About: "one entry in memory, and a new leader for a server that lags",
+			Voters: 3, Channel: 2, OneEntry: true, Unloads: true, Start: lags,
+			Budget: Budget{Campaigns: 2, Proposals: 1, Crashes: 1}},
+		{Name: "unloaded-lost", About: "the same, where a snapshot replaces the entries on disk",
+			Voters: 3, Channel: 2, Unloads: true, LosesLog: true, Start: append(lags, "snapshot 2"),
+			Budget: Budget{Campaigns: 2, Snapshots: 1, Crashes: 1}},
 		{Name: "joint", About: "server 4 replaces server 3 by joint consensus, and a server restarts",
 			Voters: 3, Learners: 1, Channel: 2, Start: leads, Changes: replace,
 			Budget: Budget{Campaigns: 1, Changes: 1, Crashes: 1}},

@@ -120,6 +120,17 @@ func (w *world) stepOnly(s *server, in raft.Input, fx *effects) {
 	for !w.scope.Disk && len(s.pending) > 0 {
 		w.persist(s, fx)
 	}
+	switch {
+	case !w.scope.Unloads || in.Kind == raft.InputUnload:
+	case out.Load == 0:
+		w.stepOnly(s, raft.Input{Kind: raft.InputUnload, Index: s.applied.index}, fx)
+	case w.scope.LosesLog && s.base.Index >= s.core.Unloaded():
+		w.stepOnly(s, raft.Input{Kind: raft.InputDiscard}, fx)
+	case in.Kind == raft.InputLoaded:
+		s.breaks("the core does not take the entries on its disk")
+	default:
+		w.stepOnly(s, raft.Input{Kind: raft.InputLoaded, Entries: s.image.Entries}, fx)
+	}
 }
 
 func (s *server) breaks(what string) {

@@ -1,0 +1,3 @@
+package replica
+
+const unloading = false
