@@ -17,7 +17,7 @@ func Command() *cobra.Command {
 	}
 	cmd.AddCommand(failoverCommand(), electionCommand(), stableCommand(),
 		snapshotCommand(), snapshotNodeCommand(),
-		kvCommand(), kvEchoCommand(), storeCommand(), largeCommand(), zooKeeperCommand())
+		kvCommand(), kvEchoCommand(), storeCommand(), historyCommand(), largeCommand(), zooKeeperCommand())
 	return cmd
 }
 

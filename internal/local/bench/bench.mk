@@ -1,7 +1,7 @@
 # The benchmarks; docs/reference/figures.md has their results. The Makefile includes this file.
 
 ##@ Benchmarks
-.PHONY: bench bench-smoke bench-limits bench-matrix bench-kv bench-release bench-store bench-large bench-scrub bench-elect bench-kubernetes bench-postgres bench-hashicorp bench-zookeeper bench-import
+.PHONY: bench bench-smoke bench-limits bench-matrix bench-kv bench-release bench-store bench-history bench-large bench-scrub bench-elect bench-kubernetes bench-postgres bench-hashicorp bench-zookeeper bench-import
 # make test-api keeps the sources of releases in a hidden directory while it runs.
 BENCHMARKS = go test -timeout 60m -vet=off -tags system -run '^$$' -bench . $$(grep -rl --exclude-dir='.?*' --exclude-dir=bin --include='*_test.go' '^func Benchmark' . | sed 's,/[^/]*$$,,' | sort -u)
 ## run Go's benchmarks, fail-over and the speed thresholds
@@ -36,6 +36,8 @@ bench-release: bin/test/veche
 # With OTHER=FILE, it compares with that build of veche instead of etcd.
 ## measure a full store beside etcd
 bench-store: $(if $(OTHER),,bin/test/etcd) ; $(VECHE) bench store $(if $(OTHER),--veche $(OTHER),--etcd bin/test/etcd) $(ARGS)
+## measure the memory of history beside etcd
+bench-history: bin/test/etcd ; $(VECHE) bench history --etcd bin/test/etcd $(if $(OTHER),--veche $(OTHER)) $(ARGS)
 # Needs more than 63 GiB of disk.
 ## measure catch-up with more data than memory
 bench-large: ; $(VECHE) bench large $(ARGS)

@@ -106,3 +106,17 @@ func TestBenchLarge_MeasuresCatchUpAndFailover(t *testing.T) {
 		t.Error(out.String())
 	}
 }
+
+// Goal: veche bench history has a figure of each build in each row. Method: the whole command in small, with real processes.
+func TestBenchHistory_MeasuresTwoBuilds(t *testing.T) {
+	testenv.Parallel(t)
+	program := testenv.Veche(t)
+	var out bytes.Buffer
+	o := historyOptions{dataSet: dataSet{10, 100}, puts: 100, program: program, veche: program}
+	if err := benchHistory(t.Context(), o, &out, t.Output()); err != nil {
+		t.Fatal(err)
+	}
+	if rows := regexp.MustCompile(`(?m)(µs|MiB) +\d+\.\d +\d+\.\d$`).FindAllString(out.String(), -1); len(rows) != len(historyStages) {
+		t.Errorf("the table is\n%s", &out)
+	}
+}
