@@ -22,11 +22,14 @@ func TestScrubber_RepairsEveryFile(t *testing.T) {
 		memory           int // of the applied log
 	}{
 		{"idle", 1, 0, false, 0}, {"busy", 3, 4, false, 0}, {"full", 1, 0, true, 0},
-		{"idle with one entry", 1, 0, false, 1}, {"busy with one entry", 3, 4, false, 1}, {"full with one entry", 1, 0, true, 1},
+		{"idle with one entry", 1, 0, false, 1}, {"busy with one entry", 3, 4, false, 1},
+		{"full with one entry", 1, 0, true, 1},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			testenv.Bubble(t, func(t *testing.T) {
-				v := newTown(t, tc.members, func(c *Config) { c.Raft.LeaseReads, c.SnapshotBytes, c.LogMemoryBytes = true, 1<<10, tc.memory })
+				v := newTown(t, tc.members, func(c *Config) {
+					c.Raft.LeaseReads, c.SnapshotBytes, c.LogMemoryBytes = true, 1<<10, tc.memory
+				})
 				v.startAll()
 				began := time.Now()
 				write := func(prefix int) {

@@ -129,8 +129,8 @@ func TestUnload_LogAnswersAsItsTwin(t *testing.T) {
 		}
 		i, loaded := l.base+below(l.last()-l.base), twin.slice(l.unloaded()+1, twin.last())
 		want, _ := twin.term(i)
-		if !l.matches(i, want) || l.bytes != twin.bytes || l.bytesUpTo(i) != twin.bytesUpTo(i) || l.tailStart(300, i) != twin.tailStart(300, i) ||
-			l.onDisk != twin.bytesUpTo(l.unloaded()) ||
+		if !l.matches(i, want) || l.bytes != twin.bytes || l.bytesUpTo(i) != twin.bytesUpTo(i) ||
+			l.tailStart(300, i) != twin.tailStart(300, i) || l.onDisk != twin.bytesUpTo(l.unloaded()) ||
 			!slices.EqualFunc(l.entries, loaded, func(a, b Entry) bool { return a.Index == b.Index && a.Term == b.Term }) {
 			t.Fatalf("at %d: %+v, and the twin is %+v", i, l, twin)
 		}

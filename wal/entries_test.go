@@ -13,7 +13,7 @@ func sameEntry(a, b raft.Entry) bool {
 	return a.Index == b.Index && a.Term == b.Term && a.Kind == b.Kind && bytes.Equal(a.Data, b.Data)
 }
 
-// Goal: any range of entries is read as it was last written. Method: logs after random writes, overwrites, cuts and restarts.
+// Goal: any range of entries is read as it was last written. Method: random writes, cuts and restarts.
 func TestEntries_AreThoseLastWritten(t *testing.T) {
 	read := 0
 	for seed := range uint64(30) {

@@ -45,7 +45,7 @@ type Member struct {
 	extension Extension
 
 	announced io.Closer // to commands on this machine
-	ballast   []byte
+	ballast   *ballast
 	// DialGRPC connects to the gRPC of an embedded server from within the process, and DialHTTP to its other routes.
 	DialGRPC, DialHTTP func(ctx context.Context, network, addr string) (net.Conn, error)
 

@@ -63,18 +63,37 @@ func (c *Setup) limitLog(share int64) bool {
 	return true
 }
 
-// newBallast allocates the ballast. It is never used, so it takes no memory of the machine. But
-// the garbage collector, which runs when the heap has doubled, counts it: without it a small store
-// is searched for garbage after every thousand requests, at a tenth of their cost.
-//
-// memory is that of the process. used, if not 0, is how
+// A ballast is never used, so it takes no memory of the machine. But the garbage collector, which runs when the
+// heap has doubled, counts it: without it a small store is searched for garbage after every thousand requests, at a
+// tenth of their cost.
+type ballast struct {
+	bytes []byte
+	size  int64 // of bytes while there is little history; 0 if they always stay
+}
+
+// newBallast allocates the ballast. memory is that of the process. used, if not 0, is how
 // much the machine must really provide, as for that much data.
-func newBallast(memory int64, used cli.ByteSize) []byte {
-	ballast := make([]byte, max(min(ballastBytes, memory/64), int64(used)))
+func newBallast(memory int64, used cli.ByteSize) *ballast {
+	b := &ballast{bytes: make([]byte, max(min(ballastBytes, memory/64), int64(used)))}
 	for i := 0; i < int(used); i += os.Getpagesize() {
-		ballast[i] = 1
+		b.bytes[i] = 1
 	}
-	return ballast
+	if used == 0 {
+		b.size = int64(len(b.bytes))
+	}
+	return b
+}
+
+// fit drops the ballast while the store has much history. That is packed, so it too makes collections rarer without
+// making them longer. The ballast returns only at a far lower size, since a new one may take real memory.
+func (b *ballast) fit(history int64) {
+	switch {
+	case b.size == 0:
+	case history > ballastBytes:
+		b.bytes = nil
+	case history < ballastBytes/4 && b.bytes == nil:
+		b.bytes = make([]byte, b.size)
+	}
 }
 
 // loadLog returns the wal.Options.Loaded that keeps the log in dir within the memory.

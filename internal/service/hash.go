@@ -27,7 +27,8 @@ func (s *Service) HashKV(ctx context.Context, at store.Revision) (KeysHash, erro
 	for next := []byte{0}; next != nil; {
 		from, size := next, 0
 		next = nil
-		err := s.readValues(ctx, &hold, true, s.withValues(func(*store.Store) int64 { return 0 }), func(st *store.Store) error {
+		reach := s.withPast(at, func(*store.Store) int64 { return 0 })
+		err := s.readValues(ctx, &hold, true, reach, func(st *store.Store) error {
 			if s.disk.InUse() {
 				s.scanning.Lock()
 				defer s.scanning.Unlock()

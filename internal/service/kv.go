@@ -46,7 +46,7 @@ func (s *Service) Range(ctx context.Context, q *store.Range, local bool) (res st
 func (s *Service) Scan(ctx context.Context, q *store.Range, yield func(*store.KeyValue) bool) error {
 	var hold requestHold
 	defer hold.release()
-	return s.readValues(ctx, &hold, true, s.withValues(rangeReach(q)), func(st *store.Store) error {
+	return s.readValues(ctx, &hold, true, s.withPast(q.Revision, rangeReach(q)), func(st *store.Store) error {
 		if err := rightsIn(ctx, st).Read(q.Key, q.End); err != nil {
 			return err
 		}
@@ -66,7 +66,7 @@ func (s *Service) scan(st *store.Store, q *store.Range, yield func(*store.KeyVal
 }
 
 func rangeReach(q *store.Range) func(*store.Store) int64 {
-	return func(st *store.Store) int64 { return st.Reach(q) }
+	return func(st *store.Store) int64 { return reachIn(st, q) }
 }
 
 // ReadTxn executes a transaction that cannot write, as Range reads. It is always Large, since

@@ -91,7 +91,7 @@ func txnReach(st *store.Store, t *store.Txn) (versions int64) {
 	for _, ops := range [2][]store.Op{t.Then, t.Else} {
 		for i := 0; i < len(ops) && versions <= lockedReadMax; i++ {
 			if ops[i].Range != nil {
-				versions += st.Reach(ops[i].Range)
+				versions += reachIn(st, ops[i].Range)
 			} else if ops[i].Txn != nil {
 				versions += txnReach(st, ops[i].Txn)
 			}

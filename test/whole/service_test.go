@@ -51,6 +51,9 @@ func (r *run) serve(f features) *service {
 		if f.zooLimits {
 			m.Flags = append(m.Flags, fmt.Sprint("--zookeeper-max-buffer=", 256<<10<<k), fmt.Sprint("--zookeeper-max-client-connections=", 4+k))
 		}
+		if f.recent != 0 {
+			m.Flags = append(m.Flags, fmt.Sprint("--recent-bytes=", f.recent))
+		}
 		if f.valuesOnDisk {
 			m.Flags = append(m.Flags, "--values-in-memory=1")
 		}

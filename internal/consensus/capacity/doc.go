@@ -53,6 +53,9 @@
 // normally has its values inside the snapshot. If the disk has garbage and no room for that copy, the snapshot refers
 // to the values on disk instead. It then needs room only for itself, and for the values that are not on disk yet.
 //
+// The values of the history are on disk only while it has room to spare (Member.Pages). The limit of memory still
+// counts them, so they can always return there, and the limit of the disk does not.
+//
 // The reserve is a file, because another program can take all free space between two measurements
 // (internal/consensus/reserve). A write that finds the disk full releases a piece of reserve.tmp, and is repeated. A
 // failed sync is never repeated, so the reserve helps less on file systems that report a full disk only then, such as

@@ -227,6 +227,19 @@ func (m *Member) Spare(needed bool) int64 {
 	}
 }
 
+// Pages returns how much of the disk the values of the history may take. They return to memory when that falls, so
+// they get half of what nothing else has a claim on, and lower no limit. A lean member holds no such space.
+func (m *Member) Pages() int64 {
+	switch v := m.volume; {
+	case v == Volume{}:
+		return math.MaxInt64
+	case v.Lean:
+		return 0
+	default:
+		return max(v.spare(m.LogMax)-v.Temporary-v.NextSnapshot(m.Usage), 0) / 2
+	}
+}
+
 // Stale reports whether the store has grown so much that the volume should be measured again.
 func (m *Member) Stale() bool {
 	return m.disk != 0 && m.written > m.volume.Shares(m.LogMax).Reserve/8

@@ -145,3 +145,23 @@ func TestTidies_AfterDeletesWithoutACompaction(t *testing.T) {
 		}
 	}
 }
+
+// Goal: the values of the history take only space on which nothing else has a claim. Method: a table in MiB.
+func TestMember_PagesTakeOnlyUnclaimedSpace(t *testing.T) {
+	for name, c := range map[string]struct {
+		volume      Volume
+		copy        int64
+		least, most int64
+	}{
+		"a large disk":            {Volume{Free: 10_000 << 20}, 100, 3000, 5000},
+		"the next snapshot fills": {Volume{Free: 200 << 20, Snapshot: 120 << 20}, 120, 0, 0},
+		"a snapshot arrives":      {Volume{Free: 50 << 20, Temporary: 350 << 20}, 1, 0, 0},
+		"a full disk":             {Volume{Free: 20 << 20, Log: 8 << 20}, 1, 0, 0},
+		"a steward's voter":       {Volume{Free: 10_000 << 20, Lean: true}, 1, 0, 0},
+	} {
+		m := Member{LogMax: 256 << 20, Usage: Usage{Size: c.copy << 20, Copy: c.copy << 20}}
+		if m.Measure(c.volume, 0); m.Pages() < c.least<<20 || m.Pages() > c.most<<20 {
+			t.Errorf("%s: %d bytes", name, m.Pages())
+		}
+	}
+}

@@ -5,7 +5,7 @@ import "math/bits"
 // A Volume is a measurement of a member's file system and its files there, in bytes. The zero value
 // means that the size of the file system is not known.
 type Volume struct {
-	// Free includes the member's reserve.
+	// Free includes the member's reserve, and the values of its history; see Member.Pages.
 	Free int64
 	// Temporary are snapshots that are incomplete or outdated.
 	Temporary int64

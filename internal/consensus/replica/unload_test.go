@@ -59,7 +59,8 @@ func TestUnload_LaggardCatchesUpUnderANewLeader(t *testing.T) {
 			w.run(5*raft.Second, func() bool { return w.leader() == next })
 			w.write("b", 30)
 			w.agree()
-			if n := w.tells(raft.EventSnapshotInstalled, behind.id, next.id); n != snapshots || w.tells(raft.EventSnapshotRecorded, next.id, 0) != n {
+			n := w.tells(raft.EventSnapshotInstalled, behind.id, next.id)
+			if n != snapshots || w.tells(raft.EventSnapshotRecorded, next.id, 0) != n {
 				t.Errorf("%d snapshots were installed, want %d", n, snapshots)
 			}
 			if next.group.loading != (loading{}) {
@@ -90,9 +91,9 @@ func TestUnload_WholeLogComesAmidWrites(t *testing.T) {
 			if !w.run(raft.Second, whole) {
 				t.Fatalf("the log is not whole: %+v", n.group.loading)
 			}
-			s := n.group.core.Status()
-			if s.Cut+raft.Index(len(entries)) != s.LastIndex || (s.Cut > 0) != damaged || w.tells(raft.EventSnapshotRecorded, n.id, 0) > 1 {
-				t.Errorf("%d entries from %d to %d, after %d snapshots", len(entries), s.Cut, s.LastIndex, w.tells(raft.EventSnapshotRecorded, n.id, 0))
+			s, saved := n.group.core.Status(), w.tells(raft.EventSnapshotRecorded, n.id, 0)
+			if s.Cut+raft.Index(len(entries)) != s.LastIndex || (s.Cut > 0) != damaged || saved > 1 {
+				t.Errorf("%d entries from %d to %d, after %d snapshots", len(entries), s.Cut, s.LastIndex, saved)
 			}
 			w.write("c", 2)
 			if _, _, entries = n.group.core.Log(); len(entries) > 2 {

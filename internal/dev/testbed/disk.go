@@ -3,11 +3,13 @@ package testbed
 import (
 	"fmt"
 	"io/fs"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
 
+	"veche/internal/state/values"
 	"veche/wal"
 )
 
@@ -22,6 +24,8 @@ type disk struct {
 	credit  int64 // the bytes that may be written before the files are measured again
 	delay   time.Duration
 	hung    bool
+
+	hungHistory bool // see HangHistory
 
 	hungMachine bool          // it waits as a sync does; see HangMachine
 	entryDelay  time.Duration // see SlowMachine
@@ -47,6 +51,24 @@ func (m *Member) HangDisk() {
 	m.disk.change(func() { m.disk.hung = true })
 }
 
+// HangHistory makes each read and write of the file of old values wait for HealDisk. That file is never synced.
+func (m *Member) HangHistory() {
+	m.c.Helper()
+	m.c.virtualFault("hang the old values of %s", m)
+	m.disk.change(func() { m.disk.hungHistory = true })
+}
+
+// access waits as long as a read or a write of a file does.
+func (p *guest) access(name string) {
+	if d := p.m.disk; values.IsPages(filepath.Base(name)) {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		for d.hungHistory && p.alive.Err() == nil {
+			d.changed.Wait()
+		}
+	}
+}
+
 // FillDisk has another program take all free space but some bytes. What the member frees later stays free.
 // Small writes may go on for a while, since a segment of the log has its space from the start.
 func (m *Member) FillDisk(left int64) {
@@ -63,7 +85,7 @@ func (m *Member) DiskUsed() int64 { return sizeOf(m.root) }
 func (m *Member) HealDisk() {
 	m.c.Helper()
 	m.c.virtualFault("heal the disk of %s", m)
-	m.disk.change(func() { m.disk.foreign, m.disk.delay, m.disk.hung = 0, 0, false })
+	m.disk.change(func() { m.disk.foreign, m.disk.delay, m.disk.hung, m.disk.hungHistory = 0, 0, false, false })
 }
 
 // change calls f, and has the syncs that wait look again.

@@ -48,8 +48,14 @@ type logFile struct {
 func (f logFile) Unwrap() wal.File { return f.osFile }
 func (f logFile) Sync() error      { return f.p.sync() }
 
+func (f logFile) ReadAt(p []byte, off int64) (int, error) {
+	f.p.access(f.Name())
+	return f.osFile.ReadAt(p, off)
+}
+
 // WriteAt needs space from the first hole on. The end of a file counts as one.
 func (f logFile) WriteAt(p []byte, off int64) (int, error) {
+	f.p.access(f.Name())
 	hole, err := f.Seek(off, unix.SEEK_HOLE)
 	if err != nil {
 		hole = off // it is beyond the end

@@ -110,7 +110,8 @@ func benchHistory(ctx context.Context, o historyOptions, out, progress io.Writer
 	kinds, names := []cluster.Options{{Program: o.program, Serve: []string{noQuota}}}, []string{"VECHE"}
 	if o.etcd != "" {
 		quota := fmt.Sprint("--quota-backend-bytes=", 8<<30+8*size)
-		kinds, names = append(kinds, cluster.Options{Program: o.etcd, Etcd: true, Serve: []string{quota}}), append(names, "ETCD")
+		kinds = append(kinds, cluster.Options{Program: o.etcd, Etcd: true, Serve: []string{quota}})
+		names = append(names, "ETCD")
 	}
 	if o.veche != "" {
 		kinds, names = append(kinds, cluster.Options{Program: o.veche, Serve: []string{noQuota}}), append(names, "OTHER")

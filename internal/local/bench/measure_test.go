@@ -107,7 +107,7 @@ func TestBenchLarge_MeasuresCatchUpAndFailover(t *testing.T) {
 	}
 }
 
-// Goal: veche bench history has a figure of each build in each row. Method: the whole command in small, with real processes.
+// Goal: veche bench history has a figure of each build in each row. Method: all of it in small, with real processes.
 func TestBenchHistory_MeasuresTwoBuilds(t *testing.T) {
 	testenv.Parallel(t)
 	program := testenv.Veche(t)

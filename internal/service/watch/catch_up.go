@@ -88,7 +88,7 @@ func (st *stream) sendPiece(ctx context.Context, w *watcher, from place) (piece,
 }
 
 // readPiece returns the piece that begins at a place and ends no later than room. If the piece needs no more
-// memory than room, it also returns the encoded events.
+// memory than room, or than is free at once, it also returns the encoded events.
 func (st *stream) readPiece(w *watcher, from place, room piece) (p piece, parts [][]byte, err error) {
 	h := st.hub
 	defer h.cfg.Disk.Hold().Release()
@@ -96,12 +96,12 @@ func (st *stream) readPiece(w *watcher, from place, room piece) (p piece, parts 
 	reach := func(s *store.Store) int64 { return s.Reach(&store.Range{Key: w.key, End: w.end, Revision: 1}) }
 	h.cfg.Store.View(reach, func(s *store.Store) {
 		p = st.measure(s, w, from, room.last, func(c change) {
-			if len(found) < room.events {
+			if len(found) < max(room.events, batchMax) {
 				found = append(found, c)
 			}
 		})
 	})
-	if p.events == 0 || p.tooLarge || p.events > room.events || p.memory > room.memory {
+	if p.events == 0 || p.tooLarge || p.events > len(found) || p.memory > room.memory && !st.reserveNow(p.memory) {
 		return p, nil, nil
 	}
 	share := func(b, value []byte) []byte {
@@ -119,6 +119,13 @@ func (st *stream) readPiece(w *watcher, from place, room piece) (p piece, parts 
 		b = h.cfg.Encoder.AppendEvent(b, c.Change, c.prev, share)
 	}
 	return p, append(parts, b), nil
+}
+
+// reserveNow reserves memory if that takes no wait. A piece then need not be read twice.
+func (st *stream) reserveNow(bytes int64) bool {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	return st.client.Reserve(ctx, bytes) == nil
 }
 
 // measure returns the piece that begins at a place, and ends no later than a revision. It yields the changes

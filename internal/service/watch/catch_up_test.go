@@ -24,7 +24,10 @@ type tight struct {
 
 func (c *tight) Limits() Limits { return c.limits }
 
-func (c *tight) Reserve(context.Context, int64) error {
+func (c *tight) Reserve(ctx context.Context, _ int64) error {
+	if ctx.Err() != nil {
+		return ctx.Err() // it has no memory at once
+	}
 	c.waiting()
 	return nil
 }

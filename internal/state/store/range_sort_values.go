@@ -42,7 +42,7 @@ func (v *valueSorter) add(kv *KeyValue) {
 	head := v.value(kv)
 	if kv.OnDisk() && v.err == nil {
 		if v.held+len(head) > sortBytes {
-			head = bytes.Clone(head[:sortHead])
+			head = bytes.Clone(head[:min(len(head), sortHead)])
 		}
 		v.held += len(head)
 	}

@@ -8,6 +8,7 @@ type record struct {
 	kv      *KeyValue
 	until   Revision
 	deleted bool // a delete has ended it, and not a put
+	packed  bool // its leaf keeps a copy in place of kv; see tree_packed.go
 
 	// The tree sets these, so that it need not follow kv.
 	head uint32 // see headOf

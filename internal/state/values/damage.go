@@ -292,4 +292,5 @@ func (d *Disk) noteStore() {
 	}
 	d.large = d.store.LargeSize()
 	d.size.Store(d.large)
+	d.history.Store(d.store.HistorySize())
 }

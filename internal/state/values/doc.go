@@ -8,12 +8,13 @@
 // Start reading with disk.go. collect.go frees values, slow_hold.go limits what slow readers keep, and transfer.go
 // sends values. damage.go notes damaged values, mend.go and verdict.go repair them, and scrub.go looks for them.
 // last_copy.go keeps a snapshot from replacing the only copy of one. shed.go frees the memory of the first values.
+// pages.go keeps the other values of the history in a file.
 //
 // # The log and the values
 //
 // One log holds all writes, with one sync for each batch. Veche has its own implementation, which saves CPU time, and
-// can tell corruption from a write that a crash has interrupted. A failed sync stops the server. The log since the
-// last snapshot also stays in memory, so the core never reads the disk.
+// can tell corruption from a write that a crash has interrupted. A failed sync stops the server. Only the end of the
+// log also stays in memory (raft/unload.go).
 //
 // A snapshot is due when the log has grown as large as the last snapshot. So a larger store does not write more bytes
 // for each put. That threshold is at least --snapshot-bytes, and otherwise at most three eighths of --max-log-bytes.
@@ -48,8 +49,12 @@
 // The scrub reads with O_DIRECT (internal/sys/uncached). Dropping a file from the kernel's cache instead could discard
 // the last intact copy of a value.
 //
-// A damaged log is written anew from memory (wal/renew.go). A snapshot could not replace it, since that holds only
-// committed entries. Writes wait for the copy.
+// A damaged log is written anew from memory (wal/renew.go). Entries that have left memory are read again first,
+// or else replaced by a snapshot. That could not replace the others, since it holds only committed entries. Writes wait
+// for the copy.
+//
+// The file of pages is not repaired. It has only copies of what the snapshot and the log have, so a member that finds
+// it damaged stops, and its next start rebuilds it.
 //
 // # Lost values
 //

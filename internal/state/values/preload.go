@@ -1,6 +1,10 @@
 package values
 
-import "veche/internal/state/store"
+import (
+	"slices"
+
+	"veche/internal/state/store"
+)
 
 // A Batcher is an Engine that reads several values for less than a Get of each.
 type Batcher interface {
@@ -13,9 +17,10 @@ type Batcher interface {
 // still Load each, which deals with errors and repairs.
 func (d *Disk) Preload(kvs []*store.KeyValue) {
 	engine, ok := d.engine.(Batcher)
-	if !ok || len(kvs) < 2 || d.damage.count.Load() > 0 {
+	if !ok || !d.InUse() || len(kvs) < 2 || d.damage.count.Load() > 0 {
 		return
 	}
+	kvs = slices.DeleteFunc(slices.Clone(kvs), (*store.KeyValue).Paged)
 	ids := make([]store.ValueID, len(kvs))
 	for i, kv := range kvs {
 		ids[i] = kv.ValueID()

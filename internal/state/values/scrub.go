@@ -170,7 +170,7 @@ func (m *Repairer) rest(price raft.Duration) {
 // A sample is a value that a step reads.
 type sample struct {
 	id     store.ValueID
-	memory []byte // empty if it is only on disk
+	memory []byte // empty if it is only on disk; see unpaged
 }
 
 // step reads the next values.
@@ -214,6 +214,9 @@ func (m *Repairer) step() {
 // verify reads a value, and reports whether the engine could tell if it has it.
 func (m *Repairer) verify(x sample, found *store.Loss) bool {
 	_, err := m.d.read(x.id)
+	if err != nil {
+		x.memory = m.d.unpaged(x.memory)
+	}
 	switch dm := &m.d.damage; {
 	case err != nil && err != errMismatch && err != ErrMissing:
 		return false
