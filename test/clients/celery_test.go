@@ -32,7 +32,8 @@ func TestCelery_BeatSendsALongInterval(t *testing.T) {
 	s, dir := startService(t), t.TempDir()
 	proj := replaceOnce(t, testenv.CodeBlocks(t, page, "python", 1)[0], "days=10", "seconds=6")
 	must(t, os.WriteFile(filepath.Join(dir, "proj.py"), []byte(proj), 0o600))
-	line := strings.NewReplacer("VECHE_STORE=postgres://app@db/app ", "", " -- ", " --ttl=10m --endpoints "+s.endpoint+" -- ",
+	line := strings.NewReplacer("VECHE_STORE=postgres://app@db/app ", "",
+		" -- ", " --ttl=10m --endpoints "+s.endpoint+" -- ",
 		" --schedule", " -l info --schedule").Replace(testenv.CodeBlocks(t, page, "sh", 1)[0])
 	sent := map[time.Time]bool{}
 	for masters := 0; len(sent) < 2; masters++ {
@@ -41,7 +42,9 @@ func TestCelery_BeatSendsALongInterval(t *testing.T) {
 		}
 		beat := s.startCelery(t, dir, "env TZ=UTC "+line)
 		beat.Log.Await("beat: Starting")
-		testenv.Await(interval*2/3, 10*time.Millisecond, func() bool { return strings.Contains(beat.Log.String(), "due task") })
+		testenv.Await(interval*2/3, 10*time.Millisecond, func() bool {
+			return strings.Contains(beat.Log.String(), "due task")
+		})
 		beat.Signal(syscall.SIGTERM)
 		beat.Exit()
 		for logged := range strings.Lines(beat.Log.String()) {

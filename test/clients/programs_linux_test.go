@@ -114,10 +114,12 @@ func endPrograms(
 
 // queueSuccessor returns the next master of the election job, once it waits.
 func (s service) queueSuccessor(t *testing.T, w testenv.Workers) *child.Process {
-	cmd := exec.Command(s.program, "elect", "job", "--endpoints", s.endpoint, "--ttl=10m", "--", "sh", "-c", testenv.Successor)
+	cmd := exec.Command(s.program, "elect", "job", "--endpoints", s.endpoint, "--ttl=10m",
+		"--", "sh", "-c", testenv.Successor)
 	cmd.Dir = w.Dir
 	successor := child.Start(t, cmd)
-	awaitState(t, s.start(t, elect.Config{}).Observe(bounded(t), "job"), func(queue []elect.Member) bool { return len(queue) == 2 })
+	awaitState(t, s.start(t, elect.Config{}).Observe(bounded(t), "job"),
+		func(queue []elect.Member) bool { return len(queue) == 2 })
 	return successor
 }
 

@@ -78,7 +78,9 @@ func (p *puppet) command(verb, name string, args []string) {
 	}
 	switch verb {
 	case "lead":
-		p.start("withdraw", name, func(ctx context.Context) error { return p.steward.Lead(ctx, name, p.job(name), options...) })
+		p.start("withdraw", name, func(ctx context.Context) error {
+			return p.steward.Lead(ctx, name, p.job(name), options...)
+		})
 	case "also":
 		p.start(verb, name, func(ctx context.Context) error { return p.steward.Lead(ctx, name, p.job(name)) })
 	case "lock":

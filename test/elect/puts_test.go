@@ -73,7 +73,8 @@ func TestPuts_ComeInThousands(t *testing.T) {
 	})
 }
 
-// Goal: an erase that arrives after its term deletes nothing. Method: its candidate's key is deleted while it is on its way.
+// Goal: an erase that arrives after its term deletes nothing. Method: its candidate's key is deleted
+// while it is on its way.
 func TestErase_HasAFence(t *testing.T) {
 	t.Parallel()
 	testbed.Virtual(t, 1, func(bed *testbed.Cluster) {

@@ -52,8 +52,8 @@ func (s statement) size() (bytes int) {
 	return bytes
 }
 
-// literal returns a constant whose type and shape do not depend on its value. pg_stat_statements would otherwise keep an
-// entry for each length of an array, and for small and large numbers.
+// literal returns a constant whose type and shape do not depend on its value. pg_stat_statements would otherwise keep
+// an entry for each length of an array, and for small and large numbers.
 func literal(param any) string {
 	switch p := param.(type) {
 	case int:

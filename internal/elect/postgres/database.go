@@ -81,12 +81,13 @@ func (d *Database) config() (*pgconn.Config, error) {
 	return config, nil
 }
 
-// hasUnevenPassword reports whether libpq and package pgconn may normalize the password differently. Only libpq replaces
-// compatibility characters, and drops invisible ones.
+// hasUnevenPassword reports whether libpq and package pgconn may normalize the password differently. Only libpq
+// replaces compatibility characters, and drops invisible ones.
 func (d *Database) hasUnevenPassword() bool {
+	invisible := func(r rune) bool { return unicode.In(r, unicode.Cf, unicode.Variation_Selector) }
 	config, err := d.config()
 	return err == nil && (norm.NFKC.String(config.Password) != norm.NFC.String(config.Password) ||
-		strings.ContainsFunc(config.Password, func(r rune) bool { return unicode.In(r, unicode.Cf, unicode.Variation_Selector) }))
+		strings.ContainsFunc(config.Password, invisible))
 }
 
 // schemaOf returns the schema of the table. The search path of a role or a session does not count, since candidates

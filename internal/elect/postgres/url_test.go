@@ -203,8 +203,8 @@ func TestParse_RefusesWhatIsAmbiguous(t *testing.T) {
 	}
 }
 
-// Goal: a setting that would be lost in another parameter is refused. If it chooses the table, the error says how a team
-// stays in place.
+// Goal: a setting that would be lost in another parameter is refused. If it chooses the table, the error says how
+// a team stays in place.
 func TestParse_SwallowsNoSetting(t *testing.T) {
 	withoutVariables(t)
 	const url, keywords = "postgres://u:topsecret@db/app?", "host=db password=topsecret "

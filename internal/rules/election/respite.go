@@ -1,8 +1,8 @@
 package election
 
 // Thousands of terms may be lost together. Their jobs return quickly, but their lines done take a while. An application
-// that ends itself knows better than its steward which jobs still run. So the steward leaves the decision to it, as long
-// as it is certain to make one.
+// that ends itself knows better than its steward which jobs still run. So the steward leaves the decision to it,
+// as long as it is certain to make one.
 
 const (
 	// respitePauses divides the TTL into the longest pause between two lines of an application that is not frozen.

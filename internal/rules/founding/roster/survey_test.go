@@ -88,9 +88,11 @@ func TestFound_WaitsAndBeginsAbove(t *testing.T) {
 		"first start":          {own: Answer{Fresh: true}, date: 50, floor: 50},
 		"after other settings": {own: Answer{Fresh: true, Wary: true}, date: day, wait: TTLMax, floor: day},
 		"after a reset":        {revision: 70, date: 50, wait: 2, floor: 71 + revisionMargin},
-		"after a kill":         {read: Roster{Epoch: 9, TTL: 3, Revision: 80}, revision: 70, wait: 3, floor: 81 + revisionMargin},
-		"killed in a wait":     {read: Roster{Epoch: 9, TTL: 3, Wait: 4}, date: day, wait: 4, floor: day},
-		"closed":               {read: Roster{Epoch: 9, Closed: true, Revision: 80}, floor: 81},
+		"after a kill": {
+			read: Roster{Epoch: 9, TTL: 3, Revision: 80}, revision: 70, wait: 3, floor: 81 + revisionMargin,
+		},
+		"killed in a wait": {read: Roster{Epoch: 9, TTL: 3, Wait: 4}, date: day, wait: 4, floor: day},
+		"closed":           {read: Roster{Epoch: 9, Closed: true, Revision: 80}, floor: 81},
 	} {
 		s := Survey{Roster: row.read, Answers: []Answer{row.own}}
 		if r, ok := s.Found(a, 2, row.revision, row.date); !ok || r.Wait != row.wait || r.Floor != row.floor || r.TTL != 2 {

@@ -56,7 +56,8 @@ func TestRoster_AbandonedClaim(t *testing.T) {
 func TestRoster_OwnPod(t *testing.T) {
 	reborn := ownPod
 	reborn.Reborn = true
-	if r, why := inPod(roster.Roster{}).Surveyed(2, 5000, []roster.Pod{reborn}, nil); why != Refusal(roster.Unknown.String()) {
+	pods := []roster.Pod{reborn}
+	if r, why := inPod(roster.Roster{}).Surveyed(2, 5000, pods, nil); why != Refusal(roster.Unknown.String()) {
 		t.Errorf("the founder writes %+v", r)
 	}
 }
