@@ -52,7 +52,16 @@
 // is open, entries.go for reading it then, and place.go for deleted files;
 // frame.go and snapshot.go for the bytes; memfs.go and memfault.go for the disk of the simulator.
 //
+// # Reasons
+//
+// Veche has its own log, which saves CPU time, and can tell corruption from a write that a crash has interrupted.
+// Only its end also stays in memory (raft/unload.go).
+//
 // After a power cut, the torn write at the end of the log is erased, since it was never acknowledged. If the disk
 // has also damaged the last synced batch, that batch can pass for a torn write, and only other members still have
 // it.
+//
+// A damaged log is written anew from memory (renew.go). Entries that have left memory are read again first, or else
+// replaced by a snapshot. That could not replace the others, since it holds only committed entries. Writes wait for
+// the copy. It needs room on the disk, and a log under 1 GiB.
 package wal

@@ -48,4 +48,15 @@
 // If applying an entry crashes the servers, a change of the configuration skips that entry (raft/skip.go).
 // Configurations are already committed, saved in snapshots and made one at a time. So all members skip the same
 // entries, without a further mechanism.
+//
+// # Snapshots
+//
+// A snapshot is due when the log has grown as large as the last snapshot. So a larger store does not write more
+// bytes for each put. That threshold is at least --snapshot-bytes, and otherwise at most three eighths of
+// --max-log-bytes. Little memory or a small disk lowers it. A restart may have to replay that much log.
+//
+// Work in the background rests for up to four fifths of the time (internal/sys/pace), so that requests get the disk
+// and the processor in between. That concerns snapshots and new segments of the log. Each stops resting when
+// something waits for it, and a snapshot also when the log grows quickly. A catch-up does not rest, since the
+// cluster tolerates one failure fewer until it ends.
 package replica
