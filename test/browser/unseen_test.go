@@ -65,7 +65,7 @@ func (w *witness) check(view string) {
 // while a reader opens, reloads, leaves, pauses and saves the page at random times. After each act, every moment of
 // the page is visited, and at the end every moment of each recording.
 func TestDashboard_CallsNoOutageHealthy(t *testing.T) {
-	const rounds, acts = 3, 5
+	const rounds, acts = 3, 4
 	dice := rand.New(rand.NewPCG(testenv.Seed(t), 0))
 	c, b := steady().Processes(t, members), open(t)
 	w := &witness{b: b}
@@ -95,24 +95,32 @@ func TestDashboard_CallsNoOutageHealthy(t *testing.T) {
 			w.check(act + " at " + here.Name)
 		}
 	}
-	for range rounds {
-		c.Settle()
-		read()
-		victims := dice.Perm(members)[:2+dice.IntN(2)]
-		for _, k := range victims {
-			c.Members[k].Kill()
+	// Each server remembers what it has shown to earlier pages, so each gets its own.
+	tour := func() (leader *testbed.Member) {
+		leader = c.Settle()
+		for _, k := range dice.Perm(members) {
+			here = c.Members[k]
+			b.visit("http://" + here.HTTPAddr() + "/")
+			b.awaitHealth("good")
+			w.check("a new page at " + here.Name)
+		}
+		return leader
+	}
+	for round := range rounds {
+		leader := tour()
+		victims := [][]*testbed.Member{c.Others(c.Others(leader)[dice.IntN(2)]), c.Others(leader), c.Members}[round%3]
+		for _, m := range victims {
+			m.Kill()
 		}
 		w.begin()
 		read()
 		w.end()
-		for _, k := range victims {
-			c.Members[k].Start()
+		for _, m := range victims {
+			m.Start()
 		}
+		read()
 	}
-	c.Settle()
-	b.visit("http://" + c.Members[0].HTTPAddr() + "/")
-	b.awaitHealth("good")
-	w.check("the last page")
+	tour()
 	for k, recording := range append(recordings, b.save()) {
 		b.visit("http://" + c.Members[0].HTTPAddr() + "/replay.html")
 		b.mustSay("#badge", "open a recording")

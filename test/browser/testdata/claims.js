@@ -4,20 +4,22 @@
   const $ = (id) => document.getElementById(id), figure = $("figure5");
   const seek = (at) => document.dispatchEvent(new CustomEvent("seek", { detail: { at } }));
   const covers = (rect, x) => rect.checkVisibility() && x >= rect.x.baseVal.value && x < rect.x.baseVal.value + rect.width.baseVal.value;
-  const claim = () => {
-    figure.draw();
-    const x = figure.x(figure.now) - 1, terms = [...figure.tops.live.values()].map((top) => top.item.normal);
+  const claim = (back = 0) => {
+    if (!back) figure.draw();
+    const x = figure.x(figure.now - 1000 * back) - 1, terms = [...figure.tops.live.values()].map((top) => top.item.normal);
     const gaps = [...figure.querySelectorAll(".v-unseen rect, .v-leaderless rect")];
     return {
-      second: Date.parse($("when").textContent.replace(" ", "T").replace(" ", "")) / 1000,
+      second: Date.parse($("when").textContent.replace(" ", "T").replace(" ", "")) / 1000 - back,
       verdict: $("verdict").textContent,
-      healthy: $("verdict").textContent.includes("is healthy"),
+      healthy: !back && $("verdict").textContent.includes("is healthy"),
       normal: terms.some((rect) => covers(rect, x)) && !gaps.some((rect) => covers(rect, x)),
     };
   };
   let error; // of a listener, which dispatchEvent does not throw
   addEventListener("error", (e) => (error = e.error));
   const all = [claim()], was = $("badge").dataset.as, shown = figure.now, end = figure.history.end;
+  // Figure 5 may draw moments that cannot be visited.
+  for (let back = 1; shown - 1000 * back > figure.from; back++) all.push(claim(back));
   for (let at = end; at > end - 40_000; at -= 900) {
     seek(at);
     all.push(claim());
