@@ -4,6 +4,7 @@ package clients
 
 import (
 	"fmt"
+	"strconv"
 	"testing"
 
 	"veche/internal/dev/testenv"
@@ -19,7 +20,7 @@ func TestErlang_SetCosts(t *testing.T) {
 		for _, keys := range sizes {
 			t.Run(fmt.Sprint(kind, "/", keys), func(t *testing.T) {
 				costs = append(costs, timeSet(t, ebin, kind, keys))
-				t.Logf("milliseconds, and bytes for each key: %v", costs[len(costs)-1])
+				t.Logf("CPU milliseconds, and bytes for each key: %v", costs[len(costs)-1])
 			})
 		}
 		if len(costs) < 2 {
@@ -53,8 +54,8 @@ func timeSet(t *testing.T, ebin, kind string, keys int) map[string]int {
 	}
 	a, b := nodes[0], nodes[1]
 	if kind == "global" {
-		add := a.number(`veche_costs:register(Count)`)
-		return map[string]int{"add": add, "hand over": b.number(`veche_costs:take_names(a@localhost, Count)`)}
+		add := a.cost(`veche_costs:register(Count)`)
+		return map[string]int{"add": add, "hand over": b.cost(`veche_costs:take_names(a@localhost, Count)`)}
 	}
 	awaitCandidates := func(count int) {
 		b.until(fmt.Sprintf(`lists:usort([length(element(2, veche:members(veche_place:shard(idle, N))))
@@ -63,13 +64,27 @@ func timeSet(t *testing.T, ebin, kind string, keys int) map[string]int {
 	a.is(`veche_costs:run()`, "ok")
 	a.until(`veche_tenant:shards(idle) =:= 32`)
 	empty := a.number(`erlang:memory(total)`)
-	costs := map[string]int{"add": a.number(`veche_costs:add(Count)`)}
+	costs := map[string]int{"add": a.cost(`veche_costs:add(Count)`)}
 	costs["bytes"] = max(1, (a.number(`erlang:memory(total)`)-empty)/keys)
+	if keys > 100_000 { // a hand-over would be silent for longer than a test waits
+		return costs
+	}
 	b.is(`veche_costs:run()`, "ok")
 	awaitCandidates(2)
-	costs["hand over"] = b.number(`veche_costs:take_over(a@localhost, Count)`)
+	costs["hand over"] = b.cost(`veche_costs:take_over(a@localhost, Count)`)
 	b.is(`gen_server:stop(tree)`, "ok")
 	awaitCandidates(0)
-	costs["start"] = a.number(`veche_costs:start(Count)`)
+	costs["start"] = a.cost(`veche_costs:start(Count)`)
 	return costs
+}
+
+// cost evaluates a function of veche_costs, which may take longer than one answer is waited for.
+func (n *erlangShell) cost(call string) int {
+	fmt.Fprintf(n.Input, "io:format(\"cost: ~w~n\", [%s]).\n", call)
+	for range 10 {
+		n.printed("a tenth")
+	}
+	ms, err := strconv.Atoi(n.printed("cost: "))
+	must(n.t, err)
+	return ms
 }

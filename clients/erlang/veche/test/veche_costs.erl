@@ -1,6 +1,7 @@
 %% @doc Times a set of idle singletons, and the same number of global names, for a test in test/clients.
 %%
-%% Each function that returns a number has waited until this node runs that many processes, and gives the milliseconds.
+%% Each function that returns a number has waited until this node runs that many processes, and gives the CPU time of
+%% all nodes in milliseconds. It prints a line for each tenth of them.
 -module(veche_costs).
 
 -export([run/0, add/1, start/1, take_over/2, register/1, take_names/2, start_link/0]).
@@ -57,8 +58,12 @@ idle() ->
 -spec timed(pos_integer(), fun(() -> term())) -> integer().
 timed(Count, Begin) ->
     true = register(?MODULE, self()),
-    Began = erlang:monotonic_time(millisecond),
-    _ = Begin(),
-    lists:foreach(fun(_) -> receive started -> ok end end, lists:seq(1, Count)),
+    Began = cpu_time(),
+    _ = spawn_link(Begin),
+    Await = fun(N) -> receive started -> N * 10 rem Count =:= 0 andalso io:format("a tenth~n") end end,
+    lists:foreach(Await, lists:seq(1, Count)),
     true = unregister(?MODULE),
-    erlang:monotonic_time(millisecond) - Began.
+    cpu_time() - Began.
+
+-spec cpu_time() -> integer().
+cpu_time() -> lists:sum([Ms || {ok, {Ms, _}} <- erpc:multicall([node() | nodes()], erlang, statistics, [runtime])]).
