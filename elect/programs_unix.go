@@ -56,8 +56,9 @@ func (t *term) startProgram(cmd *exec.Cmd, binder string) error {
 		return ErrDeposed
 	}
 	if err == nil && unheld != nil {
-		t.link.steward.cfg.Logger.Warn("a program was marked only after its start, so what it has started at once "+
-			"may outlive the term", "election", t.held.Election, "why", unheld)
+		t.link.steward.cfg.Logger.Warn("a program was marked only after its start, so Veche may miss a daemon "+
+			"that it has started at once, and not kill it with the term; run it in the foreground",
+			"election", t.held.Election, "why", unheld)
 	}
 	return err
 }

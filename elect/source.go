@@ -52,7 +52,7 @@ func (c Config) switched(name string, on bool) bool {
 func (c *Config) chooseSource() error {
 	switch flag := c.source(); {
 	case c.Store != "" && c.Witness != "":
-		return errors.New("elect: set either Store or Witness")
+		return errors.New("elect: set either Store or Witness, not both")
 	case flag != "" && c.Store != "":
 		return fmt.Errorf("elect: Store cannot be combined with %s, or with a setting that stands for it", flag)
 	case flag != "" && c.Witness != "":

@@ -31,8 +31,8 @@ func (c *Client) Read(ctx context.Context, s Subject) (View, error) {
 		if err != nil || v.Revision != 0 {
 			return v, err
 		}
-		c.log.Warn("the cluster has no memory for a read; trying again. If that lasts, give the servers "+
-			"more memory", "name", s.Name)
+		c.log.Warn("the Veche server lacks the memory to answer a read; trying again. If that lasts, give "+
+			"the servers more memory", "name", s.Name)
 		if !sleep.For(ctx, retryMax) {
 			return v, fmt.Errorf("%w (the cluster has no memory to read %q)", ctx.Err(), s.Name)
 		}

@@ -24,8 +24,8 @@ func (s *stdio) offerBinding() {
 	}
 	listener, err := s.app.Listen()
 	if err != nil {
-		s.cfg.Log.Warn("a job's programs are marked only after their start, so what one starts at once may outlive "+
-			"the term", "err", err)
+		s.cfg.Log.Warn("a job's programs are marked only after their start, so Veche may miss a daemon that one "+
+			"starts at once, and not kill it with the term; run them in the foreground", "err", err)
 		return
 	}
 	context.AfterFunc(s.ctx, func() { listener.Close() })

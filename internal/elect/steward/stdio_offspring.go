@@ -11,7 +11,7 @@ func (s *stdio) markOffspring() {
 	case err != nil:
 		s.unmarkable = true
 		s.cfg.Log.Warn("the application's programs cannot be tracked, so they survive if it dies as the master; "+
-			"start them through the term", "err", err)
+			"start them with term.popen in Python, or Term.Start in Go", "err", err)
 	case s.started != nil && s.app.Hidden():
 		s.unmarkable = true
 		s.cfg.Log.Warn("/proc hides the application (hidepid), so the processes that a job forks outlive it",

@@ -53,7 +53,8 @@ func (m *member) makeWay(cluster string, hadSeat bool) error {
 			"bootstrapped; the old files are in "+kept, "dir", dir)
 	case cluster != own.Cluster:
 		m.Log.Warn("this voter's directory belongs to another cluster than the one that runs, so it joins that as a new "+
-			"member; the old files are in "+kept+", with the keys that the other cluster had", "dir", dir)
+			"member; the old files are in "+kept+". Keep them only if you need the values that were stored in "+
+			"the other cluster", "dir", dir)
 	case hadSeat, slices.Contains(m.Host.Status().Config.Voters, m.Self):
 		m.Log.Warn(fmt.Sprintf("this voter's directory was outdated, so it rejoins as a new member; "+
 			"the old files are in %s, and may be removed", kept), "dir", dir)
