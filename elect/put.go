@@ -14,7 +14,7 @@ import (
 // outcome is known, the error is ErrUnknown; in the second case it is also that of ctx.
 func (s *Steward) PutIn(ctx context.Context, t Term, key, value string) error {
 	if t.t == nil || t.t.link.steward != s {
-		return errors.New("elect: the term is not one of this steward")
+		return errors.New("elect: the term is not one of this steward; use the Steward whose call gave you the Term")
 	}
 	if err := ctx.Err(); err != nil {
 		return err

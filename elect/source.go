@@ -54,9 +54,11 @@ func (c *Config) chooseSource() error {
 	case c.Store != "" && c.Witness != "":
 		return errors.New("elect: set either Store or Witness, not both")
 	case flag != "" && c.Store != "":
-		return fmt.Errorf("elect: Store cannot be combined with %s, or with a setting that stands for it", flag)
+		return fmt.Errorf("elect: Store cannot be combined with %s, or with a setting that stands for it; "+
+			"both say where the election is held, so keep one", flag)
 	case flag != "" && c.Witness != "":
-		return fmt.Errorf("elect: Witness cannot be combined with %s, or with a setting that stands for it", flag)
+		return fmt.Errorf("elect: Witness cannot be combined with %s, or with a setting that stands for it; "+
+			"both say where the election is held, so keep one", flag)
 	case flag == "" && c.Store == "" && c.Witness == "":
 		if c.Store = os.Getenv(storeVariable); c.Store == "" {
 			c.Witness = os.Getenv(witnessVariable)

@@ -420,7 +420,9 @@ func (e *electCall) checkClient() (err error) {
 	word := e.getenv(election.KnownVariable)
 	if e.stdio && word != "" && word != election.NothingKnown {
 		if e.Known, err = election.ParseKnown(word); err != nil {
-			return cli.Usagef("%s is %q; it must be %s, or the word of the latest known line", election.KnownVariable, word, election.NothingKnown)
+			return cli.Usagef("%s is %q; it must be %s at the first start, and afterwards what the last steward "+
+				"has sent in its line \"known\". A package sets it by itself",
+				election.KnownVariable, word, election.NothingKnown)
 		}
 	}
 	if e.name == "" {

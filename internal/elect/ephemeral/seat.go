@@ -86,7 +86,7 @@ func (n *Node) reconcile() bool {
 		return s.server != before.server
 	}
 	if s.taken != nil && duty != s.taken {
-		n.log.Info("this candidate is no longer a voter")
+		n.log.Info("this candidate is no longer a voter, and can still be the master; no action is needed")
 		if err := os.RemoveAll(s.dir()); err != nil {
 			n.log.Warn("the data of the voter were not removed; delete them to free the space", "err", err)
 		}

@@ -97,8 +97,8 @@ func (c *witnessWorker) tendWitness(now diskless.Time) {
 			"reach the API server", "holder", s.Holder)
 		h.logged.held = false
 	case s.Held && !h.logged.held && s.Holder == c.self.Name:
-		c.log.Info("this candidate holds the Lease object, and renews it for the cluster", "witness", w.Label(),
-			"timeout", w.Timeout,
+		c.log.Info("this candidate holds the Lease object, and renews it for the cluster; any candidate can be "+
+			"the master", "witness", w.Label(), "timeout", w.Timeout,
 			"cover", time.Duration(s.Covered-now)*time.Millisecond)
 		h.logged.held = true
 	case !uncovered && h.logged.uncovered && c.seat.server != nil:

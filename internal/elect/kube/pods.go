@@ -100,7 +100,8 @@ func (c *Client) get(ctx context.Context, id roster.InstanceID) (*pod, error) {
 	case err != nil:
 		return nil, err
 	case p.Kind != "Pod" || p.Metadata.Name != id.Name || p.Metadata.UID == "":
-		return nil, fmt.Errorf("the answer of the API server %s is not the pod %s", c.Server, id.Name)
+		return nil, fmt.Errorf("the API server %s was asked for the pod %s, and has sent something else; "+
+			"check that address and any proxy", c.Server, id.Name)
 	case p.Metadata.UID != id.UID:
 		return nil, nil
 	}

@@ -60,7 +60,8 @@ func NewMetrics(ttl time.Duration) *Metrics {
 		}, []string{"reason"}),
 		unplanned: prometheus.NewGaugeVec(prometheus.GaugeOpts{
 			Name: "veche_elect_unplanned_takeover_timestamp_seconds",
-			Help: "Unix time at which this candidate last took a lock or a short election over from a failed process.",
+			Help: "Unix time of this candidate's last takeover after a failure, in a lock or in an " +
+				"election without metrics of its own.",
 		}, nil),
 	}
 	setting := prometheus.NewGauge(prometheus.GaugeOpts{Name: "veche_elect_ttl_seconds", Help: "The TTL of this candidate."})
