@@ -102,8 +102,9 @@ func (m *metrics) member(s *host.Status, status *Status) {
 	m.gauge("veche_raft_persisted_index", "Last entry that is durable here.", float64(s.Persisted))
 	m.gauge("veche_raft_log_bytes", "Size of the retained log.", float64(s.LogBytes))
 	m.gauge("veche_raft_log_bytes_max", "Size of the log beyond which writes are refused.", float64(s.LogBytesMax))
-	m.gauge("veche_raft_damaged", "1 when the disk has lost entries, so that this member does not count towards "+
-		"the quorum.", bit(s.Standing == raft.Damaged))
+	m.gauge("veche_raft_damaged",
+		"1 when the disk has lost entries, so that this member does not count towards the quorum.",
+		bit(s.Standing == raft.Damaged))
 	m.gauge("veche_host_commands_unsettled", "Commands of this member's clients whose result is not known yet.", float64(s.Unsettled))
 	m.gauge("veche_host_reads_waiting", "Linearizable reads in progress.", float64(s.Reads))
 	m.gauge("veche_host_apply_backlog", "Entries that are committed and not handed to the state machine.", float64(s.Backlog))

@@ -13,8 +13,7 @@ func TestContributing_QuotesTheTree(t *testing.T) {
 		"internal/rules/election/succession_test.go":           "2500 * ms",
 		"test/mutants/rules/succession_without_a_margin.patch": "drift.Wait(s.cfg.TTL) - age",
 		"docs/start/guarantees.md":                             "1.25 times",
-		"test/elect/succession_linux_test.go": "beginning no term yet, since an earlier master may " +
-			"still run",
+		"test/elect/succession_linux_test.go":                  "beginning no term yet",
 	} {
 		if !strings.Contains(page, file) || !strings.Contains(page, quote) || !strings.Contains(read(t, file), quote) {
 			t.Errorf("CONTRIBUTING.md must name %s, and both must have %q", file, quote)

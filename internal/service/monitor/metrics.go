@@ -111,8 +111,9 @@ func (g gatherer) member(st *service.State) {
 	g.counter("veche_raft_elections_total", "Elections that this member has started.", float64(st.Elections))
 	g.gauge("veche_raft_fault", "1 when the group has halted because an invariant is broken.", bit(st.HaltReason() != ""))
 	g.gauge("veche_raft_admitted", "1 when this member may vote and acknowledge.", bit(st.Standing == raft.Admitted))
-	g.gauge("veche_raft_damaged", "1 when the disk has lost entries, so that this member does not count towards "+
-		"the quorum.", bit(st.Standing == raft.Damaged))
+	g.gauge("veche_raft_damaged",
+		"1 when the disk has lost entries, so that this member does not count towards the quorum.",
+		bit(st.Standing == raft.Damaged))
 	g.gauge("veche_raft_removed", "1 when this member was removed from the cluster.", bit(st.Removed))
 	g.gauge("veche_raft_level", "Feature level of the cluster: the lowest of all members' programs.", float64(st.Level))
 	g.gauge("veche_raft_joint", "1 while the voters change from one set to another.", bit(len(st.Config.Outgoing) > 0))
