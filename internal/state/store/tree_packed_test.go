@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -113,6 +114,26 @@ func TestPacked_CompactionKeepsLaterPages(t *testing.T) {
 		}
 		if got := s.versionAt([]byte("k"), at); string(got.Value) != value(at) || pages > int(300-at)*1000/pageBytes+1 {
 			t.Fatalf("at revision %d: %d pages, and the value %q", at, pages, bytes.TrimSpace(got.Value))
+		}
+	}
+}
+
+// Goal: a snapshot opens after a compaction at any revision, if a leaf has both packed versions and others.
+func TestPacked_SnapshotOfAMixedLeafOpens(t *testing.T) {
+	long := strings.Repeat("b", packedKeyMax+1)
+	for at := Revision(2); at <= 7; at++ {
+		s := New()
+		put(t, s, long, "v")
+		put(t, s, "a", "v")
+		s.Apply(EncodeDeleteRange(nil, &DeleteRange{Key: []byte(long)}))
+		put(t, s, long, "v")
+		put(t, s, "a", "v")
+		put(t, s, long, "v")
+		s.Apply(EncodeCompact(nil, &Compact{Revision: at}))
+		for more := true; more; more = s.Sweep(1) {
+			if r, err := Restore(bytes.NewReader(s.Snapshot())); err != nil || r.Hash() != s.Hash() {
+				t.Errorf("compacted at %d: the snapshot differs: %v", at, err)
+			}
 		}
 	}
 }
