@@ -77,8 +77,8 @@ func (e *electCall) checkWitness(fs *pflag.FlagSet) error {
 	case text == "" && fs.Changed("witness"):
 		return cli.Usagef("--witness is empty; %s", config.WitnessForms)
 	case fs.Changed("witness-name"):
-		return cli.Usagef("--witness-name was removed, since PostgreSQL can no longer be the witness, so take it "+
-			"out. %s", config.HowToReplace)
+		return cli.Usagef("--witness-name needs PostgreSQL as the witness, which was removed, so take it out. %s",
+			config.HowToReplace)
 	case text == "" && fs.Changed("witness-timeout"):
 		return cli.Usagef("--witness-timeout needs --witness")
 	case text == "" && f.domain != "":
