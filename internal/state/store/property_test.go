@@ -12,8 +12,11 @@ import (
 
 var longestSmall = strings.Repeat("x", SmallValueMax)
 
+// unpackedKey is so long that its versions are never packed.
+var unpackedKey = strings.Repeat("b", packedKeyMax+1)
+
 var (
-	someKey   = rapid.SampledFrom([]string{"a", "aa", "b", "b\x00", "c", "d", "\x00", "\xff", "a", "b", "c"})
+	someKey   = rapid.SampledFrom([]string{"a", "aa", "b", "b\x00", "c", "d", "\x00", "\xff", "a", "b", "c", unpackedKey})
 	someEnd   = rapid.SampledFrom([]string{"", "", "", "\x00", "a", "b", "c", "e", "\xff"})
 	someValue = rapid.SampledFrom([]string{"", "x", "y", "zz", longestSmall, longestSmall + "a", longestSmall + "b", "x" + longestSmall + "c"})
 	someLease = rapid.SampledFrom([]Lease{1, 2, 3, -7, 0})

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
-	"strings"
 	"testing"
 )
 
@@ -120,7 +119,7 @@ func TestPacked_CompactionKeepsLaterPages(t *testing.T) {
 
 // Goal: a snapshot opens after a compaction at any revision, if a leaf has both packed versions and others.
 func TestPacked_SnapshotOfAMixedLeafOpens(t *testing.T) {
-	long := strings.Repeat("b", packedKeyMax+1)
+	long := unpackedKey
 	for at := Revision(2); at <= 7; at++ {
 		s := New()
 		put(t, s, long, "v")
