@@ -49,7 +49,9 @@ func (g gatherer) space(r service.SpaceReport) {
 	g.gauge("etcd_server_quota_backend_bytes", "The etcd_mvcc_db_total_size_in_bytes at which puts are refused; 0 if there is none. Once half of veche_store_resident_bytes_max is used, it is at most the size at which all will be.", float64(r.SizeLimit))
 	for _, b := range r.Bounds {
 		if b.Kind == capacity.Memory {
-			g.gauge("veche_store_resident_bytes", "The part of etcd_mvcc_db_total_size_in_bytes that is always in memory: all but the large values.", float64(b.Used))
+			g.gauge("veche_store_resident_bytes",
+				"The part of etcd_mvcc_db_total_size_in_bytes that counts towards the memory limit: all but the large values.",
+				float64(b.Used))
 			g.gauge("veche_store_resident_bytes_max", "The limit of veche_store_resident_bytes, which follows from the memory; 0 if there is none.", float64(b.Bytes))
 		}
 		g.gauge("veche_store_limit_used_bytes", "The part of the store that counts against a limit: quota, memory or disk.", float64(b.Used), "limit", string(b.Kind))
