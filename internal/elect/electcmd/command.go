@@ -145,19 +145,19 @@ func (e *electCall) declare() *cobra.Command {
 	e.voter.Flags(e.settings)
 	for _, name := range VoterFlags {
 		f := e.settings.Lookup(name)
-		f.Usage = "as a voter: " + f.Usage
+		f.Usage = "as a member: " + f.Usage
 		if strings.HasPrefix(name, "listen-") {
 			f.DefValue = ""
 		}
 		fs.AddFlag(f)
 	}
-	fs.Lookup("data-dir").Usage = "as a voter: directory for the log and the snapshots " +
+	fs.Lookup("data-dir").Usage = "as a member: directory for the log and the snapshots " +
 		"(needed unless ./NAME.veche exists; with --witness, the default is a temporary one)"
 	advertise := fs.Lookup("advertise-peer")
 	advertise.Usage = strings.Replace(advertise.Usage, "--initial-cluster", "--peers", 1)
-	fs.Lookup("listen-client").Usage = "as a voter: open this address for clients that lack a member's keys"
-	fs.Lookup("listen-http").Usage = "as a voter: open this address for the dashboard and metrics"
-	fs.Lookup("listen-peer").Usage = "as a voter: address for the other members " +
+	fs.Lookup("listen-client").Usage = "as a member: open this address for clients that lack a member's keys"
+	fs.Lookup("listen-http").Usage = "as a member: open this address for the dashboard and metrics"
+	fs.Lookup("listen-peer").Usage = "as a member: address for the other members " +
 		"(default: the one in --peers, or port 7000 with --witness)"
 	fs.AddFlag(e.settings.Lookup("log-level"))
 	fs.AddFlag(e.settings.Lookup("log-format"))
