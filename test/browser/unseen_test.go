@@ -187,7 +187,11 @@ func TestDashboard_OpenedAfterAnOutage(t *testing.T) {
 func TestDashboard_IgnoresOldAnswers(t *testing.T) {
 	testenv.Parallel(t)
 	url, show := stagedPage(t)
-	show(scene(func(m []api.FrameMember) { m[0].AgeMS, m[2].AgeMS, m[3].AgeMS = 20_000, 20_000, 20_000 }))
+	show(scene(func(m []api.FrameMember) {
+		for _, k := range []int{0, 2, 3} {
+			m[k].AgeMS, m[k].Look = -1, nil
+		}
+	}))
 	b := open(t)
 	b.visit(url + "/")
 	b.awaitHealth("warn", "n1 has not answered yet", "2 of 5")
@@ -195,6 +199,11 @@ func TestDashboard_IgnoresOldAnswers(t *testing.T) {
 	if figure := b.text("#figure4"); strings.ContainsAny(figure, "×✕") {
 		t.Errorf("Figure 4 counts a start or shows a crash: %s", figure)
 	}
+	show(scene(func(m []api.FrameMember) { m[0].AgeMS, m[2].AgeMS, m[3].AgeMS = 20_000, 20_000, 20_000 }))
+	await(t, "the page hears nothing of the present", patience, func() (bool, string) {
+		f := b.facts()
+		return f["badge"] == "lost" && f["answer"] != "5 of 5", fmt.Sprint(f)
+	})
 }
 
 // Goal: a paused page keeps its moment for longer than its history, and shows what it has dropped as not seen. Method:

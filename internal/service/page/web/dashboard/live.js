@@ -693,7 +693,9 @@ function follow() {
   }; // refused: too many pages look
   source.addEventListener("events", (e) => live.reel.tell(data(e)));
   source.addEventListener("frame", (e) => {
+    const newest = live.reel.frames.at(-1);
     live.reel.add(data(e));
+    if (live.reel.frames.at(-1) === newest) return;
     page.zero = Math.min(page.zero + 0.2, performance.now() - live.reel.end); // two clocks drift apart by less than 0.2 ms between two frames
     page.made = page.zero + live.reel.end;
     page.quiet = 0;

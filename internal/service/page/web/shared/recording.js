@@ -93,6 +93,8 @@ export class Reel {
     };
     const before = this.frames[this.frames.length - 1];
     if (before && frame.at <= before.at) return;
+    // A server that was not asked for a while, or was frozen, first repeats the answers that it had then.
+    if (frame.members.some((/** @type {any} */ m) => !m.trouble && m.age_ms > unseenAfter)) return;
     const fresh = frame.members.filter((/** @type {any} */ m) => !this.ids.has(m.id));
     fresh.sort((/** @type {any} */ a, /** @type {any} */ b) =>
       String(a.name).localeCompare(String(b.name), undefined, { numeric: true }),
@@ -102,8 +104,6 @@ export class Reel {
       const id = this.id(m.id);
       this.names.set(id, String(m.name || m.look?.status.name || m.id));
       this.clocks.set(m.id, m.clock_ms || 0);
-      // A server that was not asked for a while, or was frozen, first repeats the answers that it had then.
-      if (!m.trouble && m.age_ms > unseenAfter) Object.assign(m, { look: undefined, age_ms: -1 });
     }
     if (fresh.length) this.short = shortened(this.names);
     if (fresh.length) this.tell(this.early.splice(0));
