@@ -350,6 +350,7 @@ export class Model {
     if (this.fixed()) return;
     const value = this.run.branch.happenings.filter((h) => h.what === "asked").length + 1;
     if (this.playing) this.pause();
+    if (!this.state.now) this.go(() => this.run.on(0)); // an action follows the script's first commands
     const [menu, second] = await Promise.all([import("./menu.js"), this.aside()]);
     menu.openMenu(aim, {
       state: this.state,
