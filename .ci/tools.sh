@@ -2,12 +2,12 @@
 
 # Tools are kept outside the checkout, so that a fresh clone finds them.
 cache=${XDG_CACHE_HOME:-$HOME/.cache}/veche-ci
-export kubernetes=$cache/kubernetes-1.34 linter=$cache/golangci-lint-2.12.2 gotestsum=$cache/gotestsum-1.13.0
-export ruff=$cache/ruff-0.16.9 actionlint=$cache/actionlint-1.7.12
+export kubernetes=$cache/kubernetes-1.34 linter=$cache/golangci-lint-2.16.0 gotestsum=$cache/gotestsum-1.13.0
+export ruff=$cache/ruff-0.16.9 actionlint=$cache/actionlint-1.7.12 nodejs=$cache/nodejs-26
 # For make test-runtimes. Each name lists packages and their versions. Debian has the oldest Erlang and Elixir.
 export OLDEST_PYTHON=$cache/python-3.9.23-gevent-25.5.1 NEWEST_PYTHON=$cache/python-3.15.1
 export NEWEST_BEAM=$cache/erlang-29.0.1-elixir-1.19.5
-export PATH="$linter/bin:$gotestsum/bin:$PATH:$kubernetes/bin:$ruff/bin:$actionlint/bin"
+export PATH="$linter/bin:$gotestsum/bin:$PATH:$kubernetes/bin:$ruff/bin:$actionlint/bin:$nodejs/bin"
 
 # gate_tools installs what the gate uses.
 gate_tools() {
@@ -24,16 +24,16 @@ gate_tools() {
   command -v dialyzer >/dev/null || missing+=(erlang-dialyzer)
   compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null || missing+=(postgresql) # tests start their own servers
   imports mypy || missing+=(python3-mypy)
-  command -v npm >/dev/null || missing+=(nodejs npm) # for tsc, which checks the page's types
   from_debian "${missing[@]}"
   if [ "$(git rev-parse --is-shallow-repository)" = true ]; then
     echo 'The linters and the tests of the releases need the history. Run: git fetch --unshallow' >&2
     return 1
   fi
-  from_conda "$linter/bin/golangci-lint" golangci-lint="${linter##*-}"
+  from_go "$linter" github.com/golangci/golangci-lint/v2/cmd/golangci-lint # it reads no newer Go than built it
+  command -v npm >/dev/null || from_conda "$nodejs/bin/npm" nodejs="${nodejs##*-}" # tsc checks the page's types
   from_conda "$ruff/bin/ruff" ruff="${ruff##*-}"
   from_conda "$actionlint/bin/actionlint" actionlint="${actionlint##*-}"
-  [ -x "$gotestsum/bin/gotestsum" ] || GOBIN="$gotestsum/bin" go install "gotest.tools/gotestsum@v${gotestsum##*-}"
+  from_go "$gotestsum" gotest.tools/gotestsum
   go version
 }
 
@@ -91,4 +91,9 @@ from_debian() {
 # from_conda DIR/bin/PROGRAM PACKAGE... installs packages of conda-forge into DIR, unless the program is there.
 from_conda() { [ -x "$1" ] || micromamba create -y -q -p "${1%/bin/*}" -c conda-forge "${@:2}"; }
 
-export -f gate_tools release_tools imports from_debian from_conda
+# from_go NAME-VERSION PACKAGE builds a program into the directory NAME-VERSION/bin, unless it is there.
+from_go() {
+  [ -x "$1/bin/${2##*/}" ] || GOGC=400 GOBIN="$1/bin" go install '-gcflags=all=-dwarf=false -c=1' "$2@v${1##*-}"
+}
+
+export -f gate_tools release_tools imports from_debian from_conda from_go

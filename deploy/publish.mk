@@ -3,7 +3,7 @@
 .PHONY: ci publish-files publish-release publish-image publish-hex tagged-files have-version
 
 # The programs of a release are built with this Go, which the go command downloads if it is another one.
-RELEASE_GO = go1.26.8
+RELEASE_GO = go1.27.5
 PROJECT = $(GITHUB_SERVER_URL)/$(GITHUB_REPOSITORY)
 MAJOR = $(filter-out v0 v1,$(firstword $(subst ., ,$(VERSION))))
 PUBLIC_MODULE = $(PROJECT:https://%=%)$(MAJOR:%=/%)

@@ -22,7 +22,7 @@ jobs:
     timeout-minutes: ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && 60 || 360 }}
     # The stages need Debian 12 and root, and make namespaces and loop devices. Some need a process 1 that reaps orphans.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init --shm-size 2g --volume /dev:/dev
       volumes:
         - /usr/local/lib/android:/unused/android

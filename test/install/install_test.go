@@ -130,7 +130,7 @@ func checkLinks(t *testing.T, dir string) {
 // newProgram makes a module that imports the library by a path, with more lines in its go.mod.
 func newProgram(t *testing.T, user place, source, path, more string) place {
 	user.dir = t.TempDir()
-	must(t, os.WriteFile(filepath.Join(user.dir, "go.mod"), []byte("module app\n\ngo 1.26.0\n\n"+more), 0o600))
+	must(t, os.WriteFile(filepath.Join(user.dir, "go.mod"), []byte("module app\n\ngo 1.27.0\n\n"+more), 0o600))
 	text := strings.Replace(read(t, "testdata", source), "MODULE", path, 1)
 	must(t, os.WriteFile(filepath.Join(user.dir, "main.go"), []byte(text), 0o600))
 	return user

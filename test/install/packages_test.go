@@ -132,7 +132,7 @@ func testOtherPlatforms(t *testing.T, user builder, repo place) {
 	} {
 		wheels := t.TempDir()
 		repo.run(t, python, "clients/python/backend/veche_wheel.py", wheels, given, "darwin/arm64", programs+"/darwin/arm64/veche")
-		equal(t, "the wheel of "+given, user.run(t, "ls", wheels), "veche-"+want+"-py3-none-macosx_12_0_arm64.whl")
+		equal(t, "the wheel of "+given, user.run(t, "ls", wheels), "veche-"+want+"-py3-none-macosx_13_0_arm64.whl")
 	}
 }
 

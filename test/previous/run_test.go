@@ -18,7 +18,7 @@ import (
 func TestRunAll_GivesEachTestItsVerdict(t *testing.T) {
 	tree := t.TempDir()
 	testenv.Check(t, os.CopyFS(tree, os.DirFS("testdata")))
-	testenv.Check(t, os.WriteFile(filepath.Join(tree, "go.mod"), []byte("module sample\n\ngo 1.26\n"), 0o600))
+	testenv.Check(t, os.WriteFile(filepath.Join(tree, "go.mod"), []byte("module sample\n\ngo 1.27\n"), 0o600))
 	tests, err := suite{tags: "sample"}.compile(t.Context(), tree, "sample")
 	testenv.Check(t, err)
 	got := map[string]string{}

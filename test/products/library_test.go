@@ -68,7 +68,7 @@ func newModule(t *testing.T, files map[string]string) string {
 	testenv.Check(t, err)
 	sums, err := os.ReadFile(filepath.Join(root, "go.sum"))
 	testenv.Check(t, err)
-	files["go.mod"] = fmt.Sprintf("module example\n\ngo 1.26\n\nrequire veche v0.0.0\n\nreplace veche => %q\n", root)
+	files["go.mod"] = fmt.Sprintf("module example\n\ngo 1.27\n\nrequire veche v0.0.0\n\nreplace veche => %q\n", root)
 	files["go.sum"] = string(sums)
 	dir := t.TempDir()
 	for name, data := range files {

@@ -97,7 +97,7 @@ def _build(target: str, release: str) -> bytes:
         raise _NoProgram("this copy of the package is not inside Veche's source.")
     if not shutil.which("go"):
         raise _NoProgram(
-            "Go is not on the path.\nInstall Go 1.26 or later (https://go.dev/dl/), or use a release."
+            "Go is not on the path.\nInstall Go 1.27 or later (https://go.dev/dl/), or use a release."
         )
     system, processor = target.split("/")
     variables = {**os.environ, "GOOS": system, "GOARCH": processor, "CGO_ENABLED": "0", "GOWORK": "off"}

@@ -1,7 +1,7 @@
 // A module of its own, so that programs on Veche do not depend on apidiff.
 module veche/test/compat/apidiff
 
-go 1.26.0
+go 1.27.0
 
 tool golang.org/x/exp/cmd/apidiff
 

@@ -182,7 +182,7 @@ build(Source, Platform, Version, Program) ->
 
 need_go() ->
     os:find_executable("go") =/= false orelse
-        throw("Go is not on the path.\nInstall Go 1.26 or later (https://go.dev/dl/), or use a release.").
+        throw("Go is not on the path.\nInstall Go 1.27 or later (https://go.dev/dl/), or use a release.").
 
 succeed(_Command, {ok, _}) -> ok;
 succeed(Command, {error, Output}) -> throw([Command, " has failed:\n", Output]).
