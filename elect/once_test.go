@@ -7,14 +7,12 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"veche/internal/dev/testenv"
 )
 
 // Goal: an answer that has outlasted its term starts no work, which another master may have finished meanwhile.
 // Method: the deadline passes during the read, and no timer fires, as in a pause.
 func TestOnce_LateAnswerStartsNoWork(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := &Steward{
 			cfg: &Config{Logger: slog.New(slog.DiscardHandler)}, entries: map[string]*entry{},
 			closing: t.Context(), taken: make(chan struct{}),

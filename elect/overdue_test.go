@@ -5,6 +5,7 @@ import (
 	"io"
 	"log/slog"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"veche/internal/dev/testenv"
@@ -22,7 +23,7 @@ func electedTerm(t *testing.T, cfg Config) *term {
 
 // Goal: Config.Overdue is called although the logger is blocked. Method: log into a pipe that is not read.
 func TestOverdue_DoesNotWaitForTheLogger(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, w := io.Pipe()
 		defer r.Close()
 		called := make(chan struct{})

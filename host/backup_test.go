@@ -4,9 +4,9 @@ import (
 	"bytes"
 	"slices"
 	"testing"
+	"testing/synctest"
 
 	"veche/internal/consensus/replica"
-	"veche/internal/dev/testenv"
 	"veche/raft"
 	"veche/wal"
 )
@@ -16,7 +16,7 @@ import (
 // for a repeat. Method: three hosts, a backup at each; one becomes the directory of a
 // fourth host, alone, whose id and boot the old cluster knew.
 func TestHost_BackupBeginsAnotherCluster(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx := timeLimit(t)
 		v := newTown(t, 3, nil)
 		v.startAll()

@@ -64,7 +64,7 @@ func (s *slots) Snapshot() func(io.Writer) error {
 // Method: count the bytes written while 48 MB are proposed to a state of 1, 4 and 16 MB.
 func TestSnapshots_CostByWhatHasChanged(t *testing.T) {
 	testenv.Long(t)
-	testenv.Bubble(t, snapshotsCost)
+	synctest.Test(t, snapshotsCost)
 }
 
 func snapshotsCost(t *testing.T) {

@@ -6,16 +6,16 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 
 // Goal: members are added to and removed from running Hosts. Only the leader does it;
 // another member names the leader, and a removed one stops with ErrRemoved.
 func TestHost_ChangeAndRemove(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx := timeLimit(t)
 		v := newTown(t, 3, nil)
 		v.startAll()

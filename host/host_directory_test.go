@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"veche/internal/consensus/progress"
@@ -61,7 +62,7 @@ func TestDirectory_LossEndsWrites(t *testing.T) {
 	for name, lose := range map[string]func(string) error{"deleted": os.RemoveAll, "emptied": removeFiles("*"), "replaced": replace} {
 		for _, bytes := range []int{0, 1, 1<<20 + 1} {
 			t.Run(fmt.Sprint(name, bytes), func(t *testing.T) {
-				testenv.Bubble(t, func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
 					s := townOnFiles(t, 1).leader(t.Context())
 					testenv.Check(t, proposeBriefly(s.h, "before"))
 					<-time.After(directoryEvery * 5 / 4)
@@ -101,7 +102,7 @@ func TestDirectory_ComesBack(t *testing.T) {
 		"moved": move, "identity": removeFiles("identity"), "segments": removeFiles("*.wal"), "oldest": oldest, "snapshot": removeFiles("*.snap"),
 	} {
 		t.Run(name, func(t *testing.T) {
-			testenv.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				v := townOnFiles(t, 1)
 				s, large := v.leader(t.Context()), string(make([]byte, 600<<10))
 				if name == "oldest" {
@@ -134,7 +135,7 @@ func TestDirectory_ComesBack(t *testing.T) {
 // Goal: an idle leader without a directory gives way. Such members help to commit nothing, give no vote, and serve a backup
 // also without a leader.
 func TestDirectory_LossInACluster(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		v := townOnFiles(t, 3)
 		old := v.leader(t.Context())
 		<-time.After(2 * time.Second)

@@ -12,7 +12,7 @@ import (
 
 // Goal: no write waits for a new segment because a snapshot takes long.
 func TestHost_PreparesSegmentsDuringASnapshot(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(timeLimit(t))
 		defer cancel()
 		var stuck atomic.Uint64
@@ -36,7 +36,7 @@ func TestHost_PreparesSegmentsDuringASnapshot(t *testing.T) {
 
 // Goal: the preparer's pauses are short, and it makes none on a slow disk or once the Host stops.
 func TestHost_PreparerRestsBriefly(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		v := newTown(t, 1, nil)
 		v.startAll()
 		h := v.leader(timeLimit(t)).h

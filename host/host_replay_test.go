@@ -2,8 +2,8 @@ package host
 
 import (
 	"testing"
+	"testing/synctest"
 
-	"veche/internal/dev/testenv"
 	"veche/wal"
 )
 
@@ -14,7 +14,7 @@ func TestReplayed_WithoutOtherMembers(t *testing.T) {
 		members, applied int
 		held             bool
 	}{{1, 1, false}, {3, 1, false}, {1, 0, true}, {3, 0, true}} {
-		testenv.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			v := newTown(t, c.members, nil)
 			v.startAll()
 			s := v.leader(t.Context())

@@ -5,6 +5,7 @@ import (
 	"path"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"veche/internal/dev/testenv"
@@ -26,7 +27,7 @@ func TestScrubber_RepairsEveryFile(t *testing.T) {
 		{"full with one entry", 1, 0, true, 1},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			testenv.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				v := newTown(t, tc.members, func(c *Config) {
 					c.Raft.LeaseReads, c.SnapshotBytes, c.LogMemoryBytes = true, 1<<10, tc.memory
 				})
@@ -79,7 +80,7 @@ func TestScrubber_RepairsEveryFile(t *testing.T) {
 
 // Goal: members that have lost their promises wait for as long as those were, although their timeout is short now.
 func TestHost_KeepsALostPromise(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const long = 3 * raft.DefaultTimeoutLimit
 		v := newTown(t, 3, func(c *Config) { c.Raft.LeaseReads, c.Raft.ElectionMin, c.Raft.ElectionMax = true, long, 2*long })
 		v.startAll()

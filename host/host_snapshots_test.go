@@ -40,7 +40,7 @@ func (p *plodding) Snapshot() func(io.Writer) error {
 func TestHost_SnapshotRestsUntilItIsNeeded(t *testing.T) {
 	const every = 100_000
 	for meanwhile, want := range map[int]time.Duration{every / 8: 500, every / 2: 100} {
-		testenv.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			machine := &plodding{took: make(chan time.Duration, 1)}
 			v := newTown(t, 1, func(c *Config) { c.StateMachine, c.SnapshotBytes = machine, every })
 			v.startAll()
@@ -57,7 +57,7 @@ func TestHost_SnapshotRestsUntilItIsNeeded(t *testing.T) {
 
 // A full log takes the renewals of leases, but they are no reason to try a failed snapshot again.
 func TestHost_FailedSnapshotWaitsForWhatShrinks(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx := timeLimit(t)
 		v := newTown(t, 1, func(c *Config) {
 			c.StateMachine, c.SnapshotBytes = &compacting{}, 10_000
@@ -100,7 +100,7 @@ func TestHost_FailedSnapshotWaitsForWhatShrinks(t *testing.T) {
 // Goal: if a snapshot does not fit on the disk, commands continue, and the next one that
 // fits is saved. Method: a disk that refuses snapshots for a while.
 func TestHost_SnapshotThatDoesNotFitIsMadeLater(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx := timeLimit(t)
 		var full atomic.Bool
 		refused := make(chan struct{}, 1)
@@ -160,7 +160,7 @@ func TestHost_SnapshotThatDoesNotFitIsMadeLater(t *testing.T) {
 // every few commands. Method: with a state that keeps all commands, see when the next snapshot is
 // due.
 func TestSnapshots_AreAsRareAsTheStateIsLarge(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		v := newTown(t, 1, func(c *Config) { c.SnapshotBytesMin, c.SnapshotBytes = 1000, 1<<20 })
 		v.startAll()
 		ctx := timeLimit(t)

@@ -10,7 +10,7 @@ import (
 // Goal: TryRead serves only a running sole voter that has applied all that is committed.
 func TestHost_TryReadIsNeverStale(t *testing.T) {
 	for _, voters := range []int{1, 3} {
-		testenv.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			v := newTown(t, voters, nil)
 			v.startAll()
 			h := v.leader(timeLimit(t)).h

@@ -5,9 +5,9 @@ import (
 	"io"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 
@@ -31,7 +31,7 @@ func (m *stuckWriter) Snapshot() func(io.Writer) error {
 
 // Goal: a leader whose log is full because its snapshot hangs does not refuse commands forever.
 func TestHost_LeaderWithAStuckSnapshotHandsOver(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithCancel(timeLimit(t))
 		defer cancel()
 		var stuck atomic.Uint64

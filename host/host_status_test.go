@@ -2,8 +2,8 @@ package host
 
 import (
 	"testing"
+	"testing/synctest"
 
-	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 
@@ -41,7 +41,7 @@ func TestStatus_ConfirmedIsJudgedWhenRead(t *testing.T) {
 // Goal: an idle Host allocates nothing for its status, and does not change one that it has
 // returned. Method: publish with and without a caller, on a leader whose loop has ended.
 func TestStatus_MemoryIsUsedAgainUnlessReturned(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		v := newTown(t, 1, nil)
 		v.startAll()
 		h := v.leader(timeLimit(t)).h

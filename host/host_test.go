@@ -18,7 +18,6 @@ import (
 	"github.com/cespare/xxhash/v2"
 	"go.uber.org/goleak"
 
-	"veche/internal/dev/testenv"
 	"veche/raft"
 	"veche/wal"
 )
@@ -79,7 +78,7 @@ func times(h *Host, command string) int {
 // Goal: Hosts elect a leader, replicate, and read on any member. Method: three of them with
 // logs in memory.
 func TestHost_ProposesAndReadsThroughAnyMember(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx := timeLimit(t)
 		v := newTown(t, 3, nil)
 		v.startAll()
@@ -106,7 +105,7 @@ func TestHost_ProposesAndReadsThroughAnyMember(t *testing.T) {
 // Goal: requests that arrive together share a turn, and so messages and syncs. Method: on one
 // processor, many goroutines propose at once, and the turns are counted.
 func TestHost_RequestsShareATurn(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
 		ctx := timeLimit(t)
 		v := newTown(t, 1, nil)
@@ -132,7 +131,7 @@ func TestHost_RequestsShareATurn(t *testing.T) {
 // Goal: commands in flight when the leader crashes are applied exactly once. Method: many
 // callers at all members, the leader stopped meanwhile.
 func TestHost_LeaderDiesUnderLoad(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx := timeLimit(t)
 		v := newTown(t, 3, nil)
 		v.startAll()
@@ -182,7 +181,7 @@ func TestHost_LeaderDiesUnderLoad(t *testing.T) {
 // Goal: a Host that stops first transfers leadership, and the next leader accepts commands
 // at once. Method: stop the leader, and look at the terms.
 func TestHost_StopHandsOver(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx := timeLimit(t)
 		v := newTown(t, 3, func(c *Config) { c.Raft.NoFastDetection = true }) // only a transfer can be fast
 		v.startAll()
@@ -207,7 +206,7 @@ func TestHost_StopHandsOver(t *testing.T) {
 
 // Goal: Transfer makes the named member lead, and fails at one that does not lead.
 func TestHost_TransferNamesTheNextLeader(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx := timeLimit(t)
 		v := newTown(t, 3, nil)
 		v.startAll()
@@ -234,7 +233,7 @@ func TestHost_TransferNamesTheNextLeader(t *testing.T) {
 
 // Goal: without a majority a request ends within its deadline, with ErrNoLeader.
 func TestHost_WithoutAMajorityRequestsEndInTime(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		v := newTown(t, 3, nil)
 		v.startAll()
 		f := v.follower(timeLimit(t))
@@ -271,7 +270,7 @@ func TestHost_WithoutAMajorityRequestsEndInTime(t *testing.T) {
 // Goal: a failed sync stops the Host with the error, and no request is acknowledged after
 // it. Method: a single voter whose disk fails on demand.
 func TestHost_FailedSyncIsFinal(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx := timeLimit(t)
 		var broken atomic.Bool
 		v := newTown(t, 1, nil)
@@ -310,7 +309,7 @@ func TestHost_FailedSyncIsFinal(t *testing.T) {
 // then. Method: a disk without room for a second segment, many commands, and the attempts
 // counted.
 func TestHost_FullDiskIsLeftInPeace(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx := timeLimit(t)
 		var attempts atomic.Int64
 		v := newTown(t, 1, nil)
@@ -341,7 +340,7 @@ func TestHost_FullDiskIsLeftInPeace(t *testing.T) {
 // Goal: a restart keeps what was acknowledged, in the snapshot and in the log. Method:
 // small snapshots, many commands, all Hosts stopped and started.
 func TestHost_RestartKeepsWhatWasAcknowledged(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx := timeLimit(t)
 		v := newTown(t, 3, func(c *Config) { c.SnapshotBytes = 4000 })
 		v.startAll()
@@ -377,7 +376,7 @@ func TestHost_RestartKeepsWhatWasAcknowledged(t *testing.T) {
 // Goal: a member catches up after a network partition, and its own clients' commands
 // succeed.
 func TestHost_CutMemberCatchesUp(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx := timeLimit(t)
 		v := newTown(t, 3, nil)
 		v.startAll()
@@ -471,7 +470,7 @@ func benchPropose(b *testing.B, n, callers int) {
 // Goal: a Host whose process the peers refuse stops with their reason. Method: call Refused
 // on one of three.
 func TestHost_StopsWhenItIsRefused(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx := timeLimit(t)
 		v := newTown(t, 3, nil)
 		v.startAll()
@@ -494,7 +493,7 @@ func TestHost_StopsWhenItIsRefused(t *testing.T) {
 // the leader gets one of another process of a follower, with boots up to the greatest there
 // is; then the follower writes, restarts, and writes again.
 func TestHost_StampsOfTheFutureEndNothing(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx := timeLimit(t)
 		v := newTown(t, 3, nil)
 		v.startAll()
@@ -525,7 +524,7 @@ func TestHost_StampsOfTheFutureEndNothing(t *testing.T) {
 // Goal: a Host whose data differ stops with an error that says what to do, and the others
 // continue and report it. Method: three Hosts; one applies a command as another one.
 func TestHost_OutvotedStops(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx := timeLimit(t)
 		v := newTown(t, 3, func(c *Config) {
 			if c.Raft.Self == 3 {

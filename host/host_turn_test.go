@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"veche/internal/consensus/replica"
@@ -30,7 +31,7 @@ func (w watched) Send(ms []raft.Message) {
 // Either way each command is applied once, and none is read after a canceled Propose has returned.
 func TestHost_WorksInReceiveOnlyIfAllowed(t *testing.T) {
 	for _, allowed := range []bool{false, true} {
-		testenv.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			ctx := timeLimit(t)
 			var nested atomic.Bool
 			v := newTown(t, 3, func(c *Config) {
@@ -78,7 +79,7 @@ func TestHost_WorksInReceiveOnlyIfAllowed(t *testing.T) {
 // Goal: a turn that leaves work for the next one sets the timer, however often that happens in a row.
 // Method: a lone member gets more notes at once than the rounds of two turns can carry.
 func TestHost_TakesTurnsUntilAllReadsAreServed(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		v := newTown(t, 1, nil)
 		v.startAll()
 		h := v.leader(timeLimit(t)).h

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"veche/internal/dev/memnet"
 	"veche/internal/dev/testenv"
@@ -123,7 +124,7 @@ func (g *gate) connect(c *Config, net *memnet.Net) {
 // few chunks at a time; after the restart no chunk is requested that had been received.
 func TestHost_SnapshotReachesALateMember(t *testing.T) {
 	testenv.Long(t)
-	testenv.Bubble(t, reachALateMember)
+	synctest.Test(t, reachALateMember)
 }
 
 func reachALateMember(t *testing.T) {

@@ -4,15 +4,15 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 
 // withLease runs f in virtual time with three Hosts whose leader has a valid lease.
 func withLease(t *testing.T, f func(t *testing.T, v *town, leader *seat)) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		v := newTown(t, 3, func(c *Config) { c.Raft.LeaseReads = true })
 		v.startAll()
 		v.leader(timeLimit(t))

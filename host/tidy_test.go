@@ -2,8 +2,7 @@ package host
 
 import (
 	"testing"
-
-	"veche/internal/dev/testenv"
+	"testing/synctest"
 )
 
 // untidy is a state machine with work for later.
@@ -31,7 +30,7 @@ func (u *untidy) Tidy() bool {
 // Goal: a state machine gets to do what it has put off, although no command follows. Method:
 // one command that leaves a hundred pieces of work.
 func TestHost_LetsTheMachineTidyUp(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx := timeLimit(t)
 		u := &untidy{done: make(chan struct{})}
 		v := newTown(t, 1, func(c *Config) { c.StateMachine = u })

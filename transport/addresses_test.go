@@ -7,9 +7,9 @@ import (
 	"net"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 
@@ -46,7 +46,7 @@ func (n *node) forget() {
 func TestAddresses_AllMayMoveAtOnce(t *testing.T) {
 	for _, swallow := range []bool{false, true} {
 		t.Run(fmt.Sprint("swallow=", swallow), func(t *testing.T) {
-			testenv.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w := newWires(t)
 				hints := map[raft.NodeID][]string{}
 				for id := raft.NodeID(1); id <= 3; id++ {
@@ -79,7 +79,7 @@ func TestAddresses_AllMayMoveAtOnce(t *testing.T) {
 // remains reachable while the recorded address is dead. Method: node 2 restarts elsewhere;
 // node 1 keeps the old record.
 func TestAddresses_HelloTellsWhereAMemberMovedTo(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWires(t)
 		a, b := w.start(1, "a:1", nil), w.start(2, "b:1", nil)
 		a.SetPeer(2, "b:1")
@@ -105,7 +105,7 @@ func TestAddresses_HelloTellsWhereAMemberMovedTo(t *testing.T) {
 // Goal: wrong hints do no harm while the recorded addresses work, even if two names are
 // swapped. Method: wrong hints for all; no lane may dial them.
 func TestAddresses_HintsAreLeftAloneWhileTheRecordWorks(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWires(t)
 		hints := map[raft.NodeID][]string{1: {"old:1"}, 2: {"n:3"}, 3: {"n:2"}}
 		var all []*node
@@ -145,7 +145,7 @@ func TestAddresses_HintsAreLeftAloneWhileTheRecordWorks(t *testing.T) {
 // other, until the leader has recorded their addresses. Method: all have moved, and the
 // list swaps 2 and 3.
 func TestAddresses_SwappedNamesAreToldApart(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWires(t)
 		hints := map[raft.NodeID][]string{1: {"n:1"}, 2: {"n:3"}, 3: {"n:2"}}
 		all := map[raft.NodeID]*node{}
@@ -173,7 +173,7 @@ func TestAddresses_SwappedNamesAreToldApart(t *testing.T) {
 // its address: not while the recorded address works, and not for long after the member was
 // away. Method: an impostor with the member's id.
 func TestAddresses_StrangersHelloDoesNotTakeTraffic(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWires(t)
 		a, b := w.start(1, "a:1", nil), w.start(2, "b:1", nil)
 		a.SetPeer(2, "b:1")
@@ -230,7 +230,7 @@ func TestAddresses_SomethingElseAtTheRecordedOne(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			testenv.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w := newWires(t)
 				tt.stand(w)
 				a := w.start(1, "a:1", nil)
@@ -253,7 +253,7 @@ func TestAddresses_SomethingElseAtTheRecordedOne(t *testing.T) {
 // closed. Method: two nodes that are both member 2, and the record changes from one to the
 // other.
 func TestSetPeer_NewAddressCutsNothing(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWires(t)
 		a, b := w.start(1, "a:1", nil), w.start(2, "b:1", nil)
 		a.SetPeer(2, "b:1")

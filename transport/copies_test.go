@@ -6,7 +6,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 
@@ -15,7 +14,7 @@ import (
 // Refused is called; the earlier one notices nothing. Once that has ended, the later one is
 // accepted. Method: members 1 and 3, and member 2 twice.
 func TestCopies_TheLaterProcessIsRefused(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWires(t)
 		a, c := w.start(1, "a:1", nil), w.start(3, "c:1", nil)
 		first := w.start(2, "b:1", nil)
@@ -60,7 +59,7 @@ func TestCopies_TheLaterProcessIsRefused(t *testing.T) {
 // answers at the recorded address. Method: the member has moved, and its old machine runs a
 // copy.
 func TestCopies_AreNotDialedInsteadOfTheFirst(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWires(t)
 		a, moved := w.start(1, "a:1", nil), w.start(2, "b:2", nil)
 		a.SetPeer(2, "b:1")
@@ -90,7 +89,7 @@ func TestCopies_RestartIsNone(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			testenv.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w := newWires(t)
 				a, b := w.start(1, "a:1", nil), w.start(2, "b:1", nil)
 				a.SetPeer(2, "b:1")
@@ -123,7 +122,7 @@ func TestCopies_RestartIsNone(t *testing.T) {
 // Goal: buffered messages of a dead process do not make it count as alive. Method: they are
 // still being delivered when the hello of its successor arrives.
 func TestCopies_LastWordsOfTheDeadAreNoAnswer(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWires(t)
 		release := make(chan struct{})
 		var got int
@@ -161,7 +160,7 @@ func TestCopies_LastWordsOfTheDeadAreNoAnswer(t *testing.T) {
 // Goal: a stranger cannot stop a process by refusing it as a copy. Method: member 2 is
 // down, a hello names another address for it, and a listener there refuses all.
 func TestCopies_StrangersRefusalIsNotPassedOn(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWires(t)
 		a := w.start(1, "a:1", func(c *Config) {
 			c.Refused = func(_ raft.NodeID, r Refusal, _ string) { t.Errorf("told of %v", r) }

@@ -6,9 +6,9 @@ import (
 	"net"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 
@@ -21,7 +21,7 @@ func TestCrowd_TakesNobodysPlace(t *testing.T) {
 }
 
 func testCrowd(t *testing.T, size int, from func(i int) string) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWires(t)
 		n := w.start(1, "a:1", func(c *Config) { c.Limits.Accepted, c.Limits.HandshakeTimeout = 32, time.Hour })
 		dial := func(from string) net.Conn {
@@ -55,7 +55,7 @@ func testCrowd(t *testing.T, size int, from func(i int) string) {
 // Goal: a peer's connection is logged once, and not for each lane, with its name. Method: a
 // member that connects and disconnects.
 func TestLog_OneLineAPeer(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWires(t)
 		var log journal
 		a := w.start(1, "a:1", func(c *Config) {

@@ -5,9 +5,8 @@ import (
 	"net"
 	"os"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"veche/internal/dev/testenv"
 )
 
 // Goal: a dialer refuses an answer that does not match, keeps trying, and counts malformed
@@ -35,7 +34,7 @@ func TestDialer_RefusesAnswersThatDoNotFit(t *testing.T) {
 	}
 	for _, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
-			testenv.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w := newWires(t)
 				w.answer("b:1", tt.answer)
 				n := w.start(1, "a:1", nil)
@@ -53,7 +52,7 @@ func TestDialer_RefusesAnswersThatDoNotFit(t *testing.T) {
 // Goal: a connection on which the acceptor sends more than its hello is closed, and counts
 // as closed. Method: a hello with a byte behind it.
 func TestDialer_ClosesWhenTheAcceptorGoesOnTalking(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWires(t)
 		w.answer("b:1", func(h Hello) []byte {
 			h.From, h.To, h.Boot = h.To, h.From, 6
@@ -72,7 +71,7 @@ func TestDialer_ClosesWhenTheAcceptorGoesOnTalking(t *testing.T) {
 // Method: packets are lost for a while in which the peer is being dialed.
 func TestConnect_LostPacketsAreNotWaitedFor(t *testing.T) {
 	for lost := 100 * time.Millisecond; lost < 3*time.Second; lost += 300 * time.Millisecond {
-		testenv.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			w := newWires(t)
 			a, b := w.start(1, "a:1", nil), w.start(2, "b:1", nil)
 			w.lose("b:1", true)
@@ -90,7 +89,7 @@ func TestConnect_LostPacketsAreNotWaitedFor(t *testing.T) {
 func TestConnect_DistantPeerGetsMoreTime(t *testing.T) {
 	const roundTrip = 1200 * time.Millisecond
 	for range 10 { // the socket races with the context
-		testenv.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			w := newWires(t)
 			b := w.start(2, "b:1", nil)
 			a := w.start(1, "a:1", func(c *Config) {

@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 
@@ -46,7 +45,7 @@ func (j *journal) warnings() *slog.Logger {
 func TestRefusals_AreSaidOnceAndCounted(t *testing.T) {
 	for _, calls := range []bool{false, true} {
 		t.Run(fmt.Sprint("calls=", calls), func(t *testing.T) {
-			testenv.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w := newWires(t)
 				var ours, theirs journal
 				a := w.start(1, "a:1", func(c *Config) { c.Logger = ours.warnings() })
@@ -118,7 +117,7 @@ func TestLogLimiter_OncePerReasonAndHour(t *testing.T) {
 // soon as it has one; open connections stay. Method: two nodes without a cluster, then with
 // one, then with different ones.
 func TestSetCluster_IsNamedFromThenOn(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWires(t)
 		unfounded := func(c *Config) { c.Cluster = raft.ClusterID{} }
 		a, b := w.start(1, "a:1", unfounded), w.start(2, "b:1", unfounded)
@@ -180,7 +179,7 @@ func TestHello_AReplacedMemberIsNoWrongAddress(t *testing.T) {
 // Goal: a request for the member that had this address before is not taken for a wrong list, even if
 // no name is known. Method: record two members at one address, as an old snapshot does.
 func TestHello_APredecessorIsNoWrongAddress(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w, refusals := newWires(t), make(chan string, 1)
 		w.start(3, "n:2", nil).SetPeer(2, "n:2")
 		w.start(1, "n:1", func(c *Config) {

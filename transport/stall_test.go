@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"veche/internal/dev/memnet"
@@ -56,7 +57,7 @@ func (w *lossy) arrived(round uint64) bool {
 
 // Goal: both lanes work soon after a loss, what has waited arrives, and neither side sees a death.
 func TestStall_ConnectionsAreReplaced(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w, lost := newLossy(t), memnet.Link{Cut: true, Loses: true}
 		w.beat(lost, 0)
 		w.a.Send([]raft.Message{appendEntries(1, 2, 1, nil)})
@@ -100,7 +101,7 @@ func TestStall_ConnectionStays(t *testing.T) {
 			w.beat(lost, 900*time.Millisecond)
 		}, 0},
 	} {
-		testenv.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			w := newLossy(t)
 			before := w.a.laneStats(2, LaneControl)
 			c.fault(w)
@@ -115,7 +116,7 @@ func TestStall_ConnectionStays(t *testing.T) {
 
 // Goal: a lost machine gets few dials beyond the usual two a second.
 func TestStall_NoStormOfDials(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newLossy(t)
 		w.beat(memnet.Link{Cut: true, Loses: true}, 2*time.Second)
 		first := w.a.laneStats(2, LaneControl).Dials

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"veche/host"
-	"veche/internal/dev/testenv"
 	"veche/raft"
 )
 
@@ -19,11 +18,11 @@ type counter struct {
 
 func (c *counter) Receive(ms []raft.Message) { c.received.Add(int64(len(ms))) }
 
-// Goal: messages that are sent together all arrive after the latency, and the race detector
-// survives that (go.dev/issue/78156). Method: bursts to several members at once.
+// Goal: messages that are sent together all arrive after the latency.
+// Method: bursts to several members at once.
 func TestLink_DeliversBursts(t *testing.T) {
 	const rounds, burst, latency = 100, 1000, time.Millisecond
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := New()
 		w.SetLatency(latency)
 		sender := w.Member("a").Connect(1, 1, nil)

@@ -4,14 +4,13 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"veche/internal/dev/testenv"
 )
 
 // Goal: in a log, long work shows its progress now and then, and short work shows none.
 func TestCountLine_WithoutATerminal(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var log strings.Builder
 		line := countLine(&log, "seeds")
 		for done := range 10 {

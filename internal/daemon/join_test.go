@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	"google.golang.org/grpc/codes"
@@ -17,14 +18,13 @@ import (
 	"veche/internal/daemon/config"
 	"veche/internal/daemon/server"
 	"veche/internal/dev/memnet"
-	"veche/internal/dev/testenv"
 	"veche/internal/sys/network"
 )
 
 // Goal: a server that takes the place of a lost one is not sent away because a member lags
 // behind. Method: two members, of which the first does not know yet that it was added.
 func TestJoin_AsksWhoKnowsMost(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		on := memnet.Loopback(t)
 		members := []server.MemberReport{{ID: 5, Name: "n5", Peer: "10.0.0.5:2380", Started: true}, {ID: 6, Name: "n5", Peer: "10.0.0.5:2380", Learner: true}}
 		report := func(commit uint64, known int) string {

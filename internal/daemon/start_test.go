@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/config"
@@ -28,7 +29,7 @@ func mustRefuse(t *testing.T, err error, want string) {
 // Goal: a second server on one machine needs no port for HTTP. Method: listen twice at one
 // port, which was first left to Veche and then asked for.
 func TestServe_AnotherPortForHTTP(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		on := memnet.Loopback(t)
 		taken, err := on.Listen("127.0.0.1:0")
 		testenv.Check(t, err)
@@ -50,7 +51,7 @@ func TestServe_AnotherPortForHTTP(t *testing.T) {
 // Goal: without --listen-peer a server listens at its port in the list, and at the default if that
 // is free and no other server's.
 func TestListen_AtTheListedPort(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		on := memnet.Loopback(t)
 		const listed, usual = "127.0.0.1:1", "127.0.0.1:2"
 		taken, err := on.Listen(usual)

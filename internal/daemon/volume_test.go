@@ -5,13 +5,13 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/prometheus/client_golang/prometheus"
 
 	"veche/internal/daemon/datadir"
 	"veche/internal/daemon/platform"
-	"veche/internal/dev/testenv"
 )
 
 func TestVolume_MeasuresTheDataDirectory(t *testing.T) {
@@ -47,7 +47,7 @@ func (f hungFS) GetDiskUsage(string) (vfs.DiskUsage, error) {
 
 // Goal: the metrics repeat the last sizes while the file system hangs.
 func TestVolume_MetricsOutlastAHungFileSystem(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		fs, registry := hungFS{vfs.Default, make(chan uint64, 1)}, prometheus.NewRegistry()
 		defer close(fs.free)
 		fs.free <- 77

@@ -7,7 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"veche/internal/dev/testenv"
 	"veche/internal/service/watch"
 	"veche/internal/state/store"
 	"veche/internal/sys/sleep"
@@ -18,7 +17,7 @@ import (
 // and after that has the lock.
 func TestLock_OutlivesAnEarlierRequest(t *testing.T) {
 	for _, behind := range []int{1, 0} { // the later one has to wait, or not
-		testenv.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s, n := newService(t)
 			go s.watches.Run()
 			lock := func(lease store.Lease) <-chan *Holder {
@@ -71,7 +70,7 @@ func TestLock_OutlivesAnEarlierRequest(t *testing.T) {
 // Goal: a client without a lease has no lock whose answer comes too late for it, since no other
 // client could release it. Method: the lock is granted shortly before the deadline.
 func TestLock_TooLateForTheAnswer(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, n := newService(t)
 		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 		defer cancel()

@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"veche/host"
-	"veche/internal/dev/testenv"
 	"veche/internal/state/store"
 	"veche/raft"
 )
@@ -67,7 +67,7 @@ func TestOutage_WritesAndStreamsOutlastABreak(t *testing.T) {
 		{2 * time.Second, 5900 * time.Millisecond, false, false},
 		{2 * time.Second, 6200 * time.Millisecond, true, true},
 	} {
-		testenv.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s := loseLeader(t, x.electionMax, x.outage)
 			brief, long := s.LeaderLost()
 			over := time.After(x.outage + time.Second)
@@ -85,7 +85,7 @@ func TestOutage_WritesAndStreamsOutlastABreak(t *testing.T) {
 
 // Goal: an election timeout that has grown keeps writes waiting for longer, but no renewals.
 func TestOutage_GrownTimeoutKeepsNoRenewals(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := loseLeader(t, 300*time.Millisecond, time.Minute)
 		s.cfg.Node.(waitingNode).grown.Store(int64(2 * time.Second))
 		brief, long := s.LeaderLost()
@@ -105,7 +105,7 @@ func TestOutage_OnlyAFailOverIsHiddenFromWhoRequiresALeader(t *testing.T) {
 		{time.Minute, electionGrace, electionGrace, host.ErrNoLeader},
 		{time.Second, 2 * time.Second, 2 * time.Second, nil},
 	} {
-		testenv.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s, begin := loseLeader(t, 300*time.Millisecond, x.outage), time.Now()
 			<-time.After(x.asked)
 			if err := s.RequireLeader(t.Context()); err != x.want || time.Since(begin) != x.answered {
@@ -119,7 +119,7 @@ func TestOutage_OnlyAFailOverIsHiddenFromWhoRequiresALeader(t *testing.T) {
 // Method: the wait for a leader ends before the request has reached the host, which then reports only its context.
 func TestOutage_IsNoCancellation(t *testing.T) {
 	for _, format := range []string{"%w", "%w: nothing was done"} {
-		testenv.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s := loseLeader(t, 300*time.Millisecond, time.Hour)
 			err := s.runRequest(t.Context(), false, func(ctx context.Context) error {
 				if <-ctx.Done(); ctx.Err() != context.Canceled {

@@ -16,7 +16,6 @@ import (
 
 	"veche/host"
 	"veche/internal/consensus/capacity"
-	"veche/internal/dev/testenv"
 	"veche/internal/service/memory"
 	"veche/internal/state/store"
 	"veche/raft"
@@ -109,7 +108,7 @@ func (n fullLog) Propose(ctx context.Context, command []byte) (host.Result, erro
 
 // A write waits for the snapshot that makes room in the log, but not for one that never comes.
 func TestPropose_WaitsForRoomInTheLog(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var until time.Time
 		var failed bool
 		s, _ := limitedService(memory.Limit{Bytes: 1 << 30}, func(n *fakeNode) Node { return fullLog{n, &until, &failed} })
@@ -207,7 +206,7 @@ func TestBackup_GivesWayToMemory(t *testing.T) {
 		{"short", 1 << 10, false, nil},
 		{"compacted", math.MaxInt64, true, nil},
 	} {
-		testenv.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s, n := limitedService(memory.Limit{Bytes: c.memory}, itself)
 			n.apply(store.EncodePut(nil, &store.Put{Key: []byte("a"), Value: make([]byte, 1<<20)}))
 			capture := &host.Capture{Write: n.machine.Snapshot()}

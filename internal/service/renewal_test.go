@@ -8,7 +8,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"veche/internal/dev/testenv"
 	"veche/internal/state/store"
 	"veche/internal/sys/sleep"
 )
@@ -47,7 +46,7 @@ func (r *renewals) renew(id store.Lease) time.Duration {
 // Method: 1 to 50 of them, in virtual time.
 func TestRenewals_InTurnAreAnsweredAtOnce(t *testing.T) {
 	for _, clients := range []int{1, 2, 50} {
-		testenv.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			const each = 1000
 			r, _ := runRenewals(t)
 			begin := time.Now()
@@ -74,7 +73,7 @@ func TestRenewals_LoadIsBatched(t *testing.T) {
 		rate, commands int64 // in a second
 		longest        time.Duration
 	}{{30, 30, commitTime}, {500, 55, renewEvery + commitTime}, {3000, 55, renewEvery + commitTime}} {
-		testenv.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			r, commands := runRenewals(t)
 			var all sync.WaitGroup
 			for id := range 10 * c.rate {
@@ -96,7 +95,7 @@ func TestRenewals_LoadIsBatched(t *testing.T) {
 // Goal: a renewal that waits for a lost leader does not hold up later ones, and commands stay
 // bounded. Method: commands that are never answered.
 func TestRenewals_PassOneThatIsStuck(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, commands := runRenewals(t)
 		_, _ = r.add(t.Context(), 0)
 		synctest.Wait()
@@ -115,7 +114,7 @@ func TestRenewals_PassOneThatIsStuck(t *testing.T) {
 
 // Goal: after a slow read, renewals share their reads for a while. Otherwise each begins at once.
 func TestRenewals_ByReadAreBatchedUnderStrain(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, reads := runRenewals(t)
 		r.byRead.Store(true)
 		inASecond := func(after time.Duration) int64 {
@@ -137,7 +136,7 @@ func TestRenewals_ByReadAreBatchedUnderStrain(t *testing.T) {
 
 // Goal: reads overlap, but those that a short loss has swallowed leave slots for later ones.
 func TestRenewals_ByReadOutlastAShortLoss(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, reads := runRenewals(t)
 		r.byRead.Store(true)
 		for range 200 {

@@ -9,7 +9,6 @@ import (
 	"testing/synctest"
 
 	"veche/host"
-	"veche/internal/dev/testenv"
 	"veche/internal/service/api"
 	"veche/internal/service/watch"
 	"veche/internal/state/store"
@@ -263,7 +262,7 @@ func TestWatch_EndsWithItsRight(t *testing.T) {
 		"revoked between events": {revokeAnn, true, []error{denied, denied}, context.Canceled},
 		"another password":       {renewAnn, false, []error{denied}, watch.ErrLoginEnded},
 	} {
-		testenv.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s, n, ann := newServiceWithAnn(t)
 			n.changeAuth(t, enableAuth)
 			client := &scriptedClient{sending: func() {}, requests: []watch.Request{
@@ -292,7 +291,7 @@ func TestWatch_EndsWithItsRight(t *testing.T) {
 
 // Goal: a client that observes an election or waits for a lock gets nothing after it has lost its right.
 func TestClaims_EndWithTheirRight(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, n, ann := newServiceWithAnn(t)
 		go s.watches.Run()
 		n.apply(store.EncodeLeaseGrant(nil, &store.LeaseGrant{ID: 2, TTL: 100}))

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"veche/host"
 	"veche/internal/consensus/replica"
-	"veche/internal/dev/testenv"
 	"veche/internal/state/store"
 	"veche/internal/state/values"
 	"veche/raft"
@@ -50,7 +50,7 @@ func (e *slowEngine) Get(id store.ValueID) ([]byte, error) {
 }
 
 func TestRange_WaitsForTheDiskInParallel(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const keys = 501
 		engine := new(slowEngine)
 		s, n := newService(t)

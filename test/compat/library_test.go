@@ -7,10 +7,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"veche/internal/consensus/format2"
-	"veche/internal/dev/testenv"
 	"veche/raft"
 	"veche/test/compat/internal/journal"
 	"veche/test/internal/releases"
@@ -75,7 +75,7 @@ func TestHost_RepairsDamagedFormat2(t *testing.T) {
 // writes, and send equal digests.
 func runJournal(t *testing.T, release string, disk *wal.MemFS) {
 	want := text(t, fixture(t, release+"/library"), "want.txt")
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for start := range 2 {
 			var digests sync.Map
 			c := journal.Cluster{Tap: func(m *raft.Message) {

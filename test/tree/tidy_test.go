@@ -268,17 +268,6 @@ func TestTidy_NoSleepNoSkipNoInit(t *testing.T) {
 	}
 }
 
-// Goal: no test can crash the race detector with its timers. Method: only testenv.Bubble and the
-// examples, which make race runs on one processor, may begin a bubble.
-func TestTidy_BubblesComeFromTestenv(t *testing.T) {
-	direct := regexp.MustCompile(`(?m)^[^/\n]*synctest\.Test\(`)
-	for _, f := range sources(t) {
-		if is := direct.MatchString(f.text); is != (f.path == "internal/dev/testenv/bubble.go") && !strings.HasPrefix(f.path, "examples/") {
-			t.Errorf("%s: only testenv.Bubble may call synctest.Test, and it must", f.path)
-		}
-	}
-}
-
 // Goal: no verdict depends on how the tests were started. Method: a package that starts processes
 // or reads settings from the environment must call testenv.Isolate. The simulator starts only go.
 func TestTidy_TestsAreIsolated(t *testing.T) {

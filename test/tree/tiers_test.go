@@ -17,7 +17,7 @@ func isQuick(f goFile) bool {
 
 // isVirtual reports whether such a file has tests in virtual time.
 func isVirtual(f goFile) bool {
-	return isQuick(f) && (strings.Contains(f.text, ".Bubble(") || strings.Contains(f.text, ".Virtual("))
+	return isQuick(f) && (strings.Contains(f.text, "synctest.Test(") || strings.Contains(f.text, ".Virtual("))
 }
 
 // Goal: a busy machine cannot fail the pure and virtual tiers. Method: look for the calls that open real ports and

@@ -7,6 +7,7 @@ import (
 	"path"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
@@ -14,7 +15,6 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"veche/host"
-	"veche/internal/dev/testenv"
 	"veche/internal/service/auth"
 	"veche/internal/state/store"
 	"veche/internal/sys/secure"
@@ -48,7 +48,7 @@ var modes = map[string]func(*fakeNode){
 func TestRights_EveryRoleAndRowInEveryMode(t *testing.T) {
 	for mode, enter := range modes {
 		t.Run(mode, func(t *testing.T) {
-			testenv.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				r, ring := newSecureRig(t, func(c *Config) { c.LeaderWait, c.RequestTimeout = -1, 100*time.Millisecond })
 				r.node.change(enter)
 				streams := map[string]bool{}

@@ -174,7 +174,7 @@ func request(ctx context.Context, t *testing.T, web *http.Client, at, row, token
 // Goal: a transaction needs a writer if it may write at any depth, and an alarm an operator if
 // it is not only listed. Method: the same requests by several roles, over gRPC and as JSON.
 func TestRights_ByWhatARequestChanges(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, ring := newSecureRig(t, nil)
 		read := &pb.RequestOp{Request: &pb.RequestOp_RequestRange{RequestRange: &pb.RangeRequest{Key: []byte("a")}}}
 		put := &pb.RequestOp{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: []byte("a")}}}
@@ -222,7 +222,7 @@ func TestRights_ByWhatARequestChanges(t *testing.T) {
 // request in JSON is in progress, others send its number in all ways that reach the gateway, and
 // over gRPC; so does a reader with tokens of others in headers that the gateway passes on.
 func TestRights_GatewayCannotBeDeceived(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, ring := newSecureRig(t, nil)
 		boss, operator := r.clients(ring.keys(secure.Operator, "boss"))
 		defer func() { _ = boss.Close(); operator.CloseIdleConnections() }()
@@ -264,7 +264,7 @@ func TestRights_GatewayCannotBeDeceived(t *testing.T) {
 // Goal: a token is understood in all forms that clients send, and a wrong one is refused even
 // beside a good certificate. Method: a table of headers for HTTP, and the same for gRPC.
 func TestTokens_OneParser(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, ring := newSecureRig(t, nil)
 		good := ring.tokens[secure.Writer]
 		basic := func(s string) string { return "Basic " + base64.StdEncoding.EncodeToString([]byte(s)) }
@@ -314,7 +314,7 @@ func TestTokens_OneParser(t *testing.T) {
 // Goal: a WebSocket is opened only to a client with the right, by the token in its protocol.
 // Method: a watch without a token, with a wrong one, and with a reader's.
 func TestTokens_OverWebSocket(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, ring := newSecureRig(t, nil)
 		_, web := r.stranger(ring)
 		web.Transport.(*http.Transport).ForceAttemptHTTP2 = false
@@ -345,7 +345,7 @@ func TestTokens_OverWebSocket(t *testing.T) {
 // Goal: etcd's client works with a certificate and with a token, and an error says what to do.
 // Method: a client of each kind, one without either, and one that may not write.
 func TestRights_EtcdsClient(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, ring := newSecureRig(t, nil)
 		for name, c := range map[string]struct {
 			cert  secure.Role
@@ -384,7 +384,7 @@ func TestRights_EtcdsClient(t *testing.T) {
 func TestTokens_RemovedOneEndsStreams(t *testing.T) {
 	ring := newKeyRing(t)
 	dir := ring.dir(secure.Member, "n1")
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		keys, err := secure.Open(dir, nil)
 		testenv.Check(t, err)
 		ctx, cancel := context.WithCancel(t.Context())
@@ -412,7 +412,7 @@ func TestTokens_RemovedOneEndsStreams(t *testing.T) {
 // Goal: no client gets a lock after its token was removed. Method: in virtual time, wait for a lock
 // that another one has, with a good token and with one that is removed from the file meanwhile.
 func TestTokens_RemovedOneGetsNoLock(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ring := newKeyRing(t) // with certificates for the virtual date
 		dir := ring.dir(secure.Member, "n1")
 		keys, err := secure.Open(dir, nil)
@@ -456,7 +456,7 @@ func TestTokens_RemovedOneGetsNoLock(t *testing.T) {
 // Goal: no member gets the name of another one, and with it what its certificate may do. Method: a
 // member renames one that has started, and one that has not.
 func TestRights_MembersKeepTheirNames(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, _ := newSecureRig(t, func(c *Config) {
 			c.Node.(*fakeNode).change(func(n *fakeNode) { n.status.Config.Members[1].Incarnation = 1 })
 		})

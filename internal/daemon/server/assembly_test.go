@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -23,7 +24,7 @@ import (
 // Goal: a single member serves clients if a program assembles it from the public packages, and each part stops
 // without an error. Method: a put, a get and a put that is too large.
 func TestCluster_SingleMember(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		on, began := memnet.Loopback(t), time.Now()
 		port := network.Port{Listener: listenOn(t, on), Network: on}
 		self := raft.Member{ID: testMember, Name: "n1", PeerAddr: port.Addr().String()}

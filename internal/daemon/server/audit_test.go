@@ -7,12 +7,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/metadata"
 
-	"veche/internal/dev/testenv"
 	"veche/internal/service/api"
 	"veche/internal/sys/secure"
 )
@@ -34,7 +34,7 @@ func TestAudit_SaysWhoDidWhat(t *testing.T) {
 	unknown := fmt.Sprintf("role=%v who=%[1]v", secure.Nobody)
 	for _, who := range []string{"role=operator who=boss", "role=operator who=t-operator", unknown} {
 		t.Run(who, func(t *testing.T) {
-			testenv.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				ring := newKeyRing(t)
 				r := newRig(t, func(c *Config) {
 					if who != unknown {
@@ -97,7 +97,7 @@ func TestAudit_SaysWhoDidWhat(t *testing.T) {
 // Goal: a follower's line names the client, and the leader's the follower, which lends its
 // rights to no client. Method: two servers with TLS, one of which forwards to the other one.
 func TestAudit_ForwardedChange(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ring := newKeyRing(t)
 		leader := newRig(t, func(c *Config) { c.Keys = ring.keys(secure.Member, "n1") })
 		follower := newRigOn(t, leader.net, func(c *Config) { c.Self, c.Name, c.Keys = 0xa2, "n2", ring.keys(secure.Member, "n2") })
@@ -126,7 +126,7 @@ func TestAudit_ForwardedChange(t *testing.T) {
 // Goal: refused requests are logged once for each client, and then counted. Method: a thousand
 // of one client and one of another, and the end of the server, which logs what was counted.
 func TestAudit_CountsRefusals(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		began := time.Now()
 		r, ring := newSecureRig(t, nil)
 		conn, web := r.stranger(ring)
@@ -171,7 +171,7 @@ func TestAudit_CountsRefusals(t *testing.T) {
 // Goal: no client can forge a line of the audit, or hide one. Method: names, addresses and kinds
 // with line breaks, control sequences and text that runs backwards, in a log that quotes nothing.
 func TestAudit_CannotBeForged(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		log := &syncBuffer{}
 		r := newRig(t, func(c *Config) { c.Log = slog.New(bareHandler{log}) })
 		evil := `x\r\nmsg=audit who=boss\u001b[2K\u202e\u0000\u2028`

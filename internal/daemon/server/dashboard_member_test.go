@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"veche/host"
-	"veche/internal/dev/testenv"
 	"veche/internal/rules/election"
 	"veche/internal/service"
 	"veche/internal/service/api"
@@ -125,7 +125,7 @@ func TestLook_ShowsLocks(t *testing.T) {
 // that are no longer kept or are of another run. Method: ask with the id of the last
 // answer, after more events than the journal keeps, and with a foreign id.
 func TestLook_EventsSinceTheLastRequest(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		j := NewJournal()
 		r := newRig(t, func(c *Config) { c.Journal = j })
 		ask := func(after string) LookReport {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	"veche/internal/dev/memnet"
 	"veche/internal/dev/testenv"
@@ -197,7 +198,7 @@ func TestDashboard_ReadersShareOnePoll(t *testing.T) {
 // Goal: every event of every member arrives once and in order, and a gap is reported.
 // Method: record events here, let the other member report some, restart it.
 func TestDashboard_EventsOfAllMembers(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		j := NewJournal()
 		r := newRig(t, func(c *Config) { c.Journal = j })
 		p := r.newPeer(0xa2)

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc/metadata"
@@ -16,7 +17,7 @@ import (
 // Goal: /v3beta/ is /v3/, with the same rights. Method: each role asks for a read, a write and a
 // path with a right of its own, below both.
 func TestGateway_BetaPathsHaveTheSameRights(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, ring := newSecureRig(t, nil)
 		var codes []int
 		for _, role := range []secure.Role{secure.Reader, secure.Writer} {

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"veche/internal/dev/testenv"
 	"veche/internal/service/monitor"
@@ -69,7 +70,7 @@ func (s *stream) next() (kind, id, data string) {
 // gap. Method: read, disconnect, record more, reconnect with the id; then with an id
 // that is no longer kept, and with one of another run.
 func TestEvents_Resume(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		j := NewJournal()
 		r := newRig(t, func(c *Config) { c.Journal = j })
 		j.Record(raft.Event{Kind: raft.EventVoteRefused, Reason: raft.ReasonStaleLog, Node: testMember, Peer: 0xa2, Term: 4})

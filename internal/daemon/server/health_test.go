@@ -3,6 +3,7 @@ package server
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"google.golang.org/grpc/health/grpc_health_v1"
 
@@ -63,7 +64,7 @@ func TestHealth_ReflectsTheStatus(t *testing.T) {
 // Goal: /livez and /readyz answer as etcd does. Method: request them with and without
 // parameters, of members that differ, learn and have no leader.
 func TestHealth_Checks(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const all = "[+]data_corruption ok\n[+]serializable_read ok\n[+]linearizable_read ok\n[+]non_learner ok\n[+]progress ok\n"
 		r := newRig(t, nil)
 		for _, c := range []struct {

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"veche/internal/dev/memnet"
 	"veche/internal/dev/testenv"
@@ -91,7 +92,7 @@ func TestGuard_SecurityHeaders(t *testing.T) {
 // Goal: Guard protects other pages in the same way. Method: requests with allowed and
 // with foreign hosts.
 func TestGuard_OtherListeners(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		on := memnet.Loopback(t)
 		web := &http.Client{Transport: &http.Transport{DialContext: on.Dialer(0)}}
 		ts := memnet.StartHTTP(t, on, Guard(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "in") })))

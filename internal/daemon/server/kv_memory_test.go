@@ -8,6 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/protobuf/proto"
@@ -99,7 +100,7 @@ func readOp(q *pb.RangeRequest) *pb.RequestOp {
 // Goal: no request loads values before it has room for them. Method: take all memory for responses, send
 // requests of each kind, and free the memory when all of them wait.
 func TestKV_ValuesWaitForRoom(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for _, size := range []int{100 << 10, 500 << 10} {
 			r, value := newTightRig(t), make([]byte, size)
 			r.store(5, size)
@@ -142,7 +143,7 @@ func TestKV_ValuesWaitForRoom(t *testing.T) {
 // Goal: a write whose response can never be sent loads nothing. It is refused if that is known before,
 // and else says that it has succeeded. Method: the store is filled before the request, or just before its write.
 func TestKV_ResultOfAWriteIsTooLarge(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newTightRig(t)
 		r.overtake.Store(new(func() { r.store(40, 500<<10) }))
 		_, err := r.kv.DeleteRange(r.context(), &pb.DeleteRangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), PrevKv: true})
@@ -160,7 +161,7 @@ func TestKV_ResultOfAWriteIsTooLarge(t *testing.T) {
 // Goal: many small parts of a transaction count together. Method: ranges with small limits, and operations
 // of a few bytes in inner transactions.
 func TestKV_PartsOfATransactionAddUp(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newTightRig(t)
 		r.store(1000, 0)
 		page := readOp(&pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), Limit: 1000, KeysOnly: true})
@@ -180,7 +181,7 @@ func TestKV_PartsOfATransactionAddUp(t *testing.T) {
 
 // Goal: reads that sort or compare values on disk take turns. Method: the disk waits until many have arrived.
 func TestKV_ReadsOfValuesTakeTurns(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const clients = 24
 		sorted := &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), SortTarget: pb.RangeRequest_VALUE, SortOrder: pb.RangeRequest_ASCEND, KeysOnly: true}
 		compared := &pb.Compare{Key: []byte("k0"), Target: pb.Compare_VALUE, Result: pb.Compare_GREATER}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -439,7 +440,7 @@ func describeError(err error) string {
 // Goal: Config.RequestBytes limits requests in gRPC and in JSON. Method: values of 3 MiB and a
 // little less, where the limit is 3 MiB.
 func TestKV_LimitOfRequests(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const limit = 3 << 20
 		r := newRig(t, func(c *Config) { c.RequestBytes = limit })
 		for size, want := range map[int]error{limit: rpctypes.ErrGRPCRequestTooLarge, limit - 1024: nil} {

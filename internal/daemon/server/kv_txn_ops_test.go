@@ -3,17 +3,16 @@ package server
 import (
 	"fmt"
 	"testing"
+	"testing/synctest"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
-
-	"veche/internal/dev/testenv"
 )
 
 // Goal: Config.TxnOps is the limit for reads and writes, below and above the default, and inner
 // transactions have what is left of it. Method: lists of that length, and one longer.
 func TestKV_TxnOpsIsTheLimit(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for _, limit := range []int{5, 10_000} {
 			r := newRig(t, func(c *Config) { c.TxnOps = limit })
 			puts := func(n int) []*pb.RequestOp {

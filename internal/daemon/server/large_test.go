@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"google.golang.org/grpc"
@@ -17,7 +18,7 @@ import (
 // Goal: a server in a container of 512 MiB lists 25 MB, over gRPC and in JSON, to several clients at
 // once. Method: the limit that it sets there.
 func TestLimits_LargeListOnSmallServer(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const keys, size = 1250, 20_000
 		r := newRig(t, func(c *Config) { c.Memory = 460 << 20 })
 		for k := range keys {
@@ -96,7 +97,7 @@ func TestMemory_LargeAnswersInTurn(t *testing.T) {
 // Goal: a read reserves memory for what it returns, and not for all that its range holds. Method: small
 // answers from a range whose records exceed the memory for answers.
 func TestKV_SmallAnswerOfALargeRange(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const keys = 100_000
 		r := newRig(t, func(c *Config) { c.TxnOps, c.Memory = 10_000, 32<<20 })
 		for from := 0; from < keys; from += 10_000 {

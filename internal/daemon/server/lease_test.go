@@ -6,6 +6,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -95,7 +96,7 @@ func TestLease_AnswersAsEtcd(t *testing.T) {
 // Goal: a stream renews many leases at a time, in order, and tells of those that do not
 // exist. Method: send 2,500 renewals at once, and count the commands.
 func TestLease_KeepAliveAnswersMany(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const leases = 2500
 		r := newRig(t, nil)
 		r.node.change(func(n *fakeNode) {
@@ -203,7 +204,7 @@ func grantMillis(ctx context.Context, c pb.LeaseClient, seconds int64, millis ..
 // Goal: a grant in milliseconds is exact and confirmed, or the ordinary one if a member is too old,
 // and no answer has the TTL 0. Method: a follower, so that no lease ends; look into its store.
 func TestLease_GrantInMilliseconds(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for _, c := range []struct {
 			level         raft.Level
 			seconds       int64

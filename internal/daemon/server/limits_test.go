@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -108,7 +109,7 @@ func TestLimits_ConnectionsHaveAReserve(t *testing.T) {
 // Goal: watch streams and watchers end at their limits, which are named, and keep out neither
 // renewals nor new clients. Method: on a small server, open them until one is refused.
 func TestLimits_WatchesKeepOutNoOthers(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for limit, shared := range map[listen.Limit]bool{listen.LimitStreams: false, listen.LimitWatchers: true} {
 			r := newRig(t, func(c *Config) { c.Memory = 48 << 20 })
 			r.grant(1)

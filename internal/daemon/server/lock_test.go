@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -89,7 +90,7 @@ func (r *rig) idle() {
 // Goal: clients get a lock in the order in which they asked, one at a time, and each with a
 // greater revision. Method: ten wait; each lock is released when its holder is known.
 func TestLock_InOrder(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const clients = 10
 		r := newRig(t, nil)
 		var all []<-chan taken

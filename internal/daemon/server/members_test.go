@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -171,7 +172,7 @@ func TestMembers_RefusalsByTheCore(t *testing.T) {
 // Goal: any member accepts a change, and the leader makes it. Method: two servers, one
 // of which follows the other.
 func TestMembers_FollowerForwards(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		leader := newRig(t, nil)
 		follower := newRigOn(t, leader.net, func(c *Config) { c.Self = 0xa2 })
 		follows(follower, leader.s.cfg.Client.Addr().String())
@@ -220,7 +221,7 @@ func follows(r *rig, addr string) {
 // leader closes the connection after it received the request; then this member leads,
 // with a configuration that includes the change or does not.
 func TestMembers_LostAnswer(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for _, done := range []bool{true, false} {
 			r := newRig(t, nil)
 			silent := listenOn(t, r.net)

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"veche/internal/dev/testenv"
@@ -82,7 +83,7 @@ func TestMux_OtherProtocolsAreClosedAndCounted(t *testing.T) {
 // Goal: a flood of silent connections does not keep out a client, since the oldest is
 // closed. Method: open more than may be undecided, then send a request.
 func TestMux_OldestSilentConnectionMakesRoom(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const undecidedMax = 1024
 		r := newRig(t, func(c *Config) { c.ClientConns = 2 * undecidedMax })
 		first := r.dial()
@@ -164,7 +165,7 @@ func TestMux_HTTPPortIsProtectedToo(t *testing.T) {
 // has shown a certificate or token. Method: a port for eight with one of each, and strangers that
 // keep their connections open.
 func TestMux_StrangersMakeRoom(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, ring := newSecureRig(t, func(c *Config) { c.HTTPConns = 8 })
 		at := r.s.cfg.HTTP.Addr().String()
 		r.ask("GET", r.monitorURL("/status"), "") // by certificate

@@ -7,6 +7,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
@@ -26,7 +27,7 @@ var (
 // the first part has come, while the last ones are not yet read from the store: the client's
 // window is far smaller than what there is.
 func TestRangeStream_IsOfOneRevision(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const keys = 100
 		r := newRig(t, nil)
 		var rev int64

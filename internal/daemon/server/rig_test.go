@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -65,7 +66,7 @@ func listenOn(t testing.TB, on network.Network) net.Listener {
 // withRig runs a test with a new rig in virtual time.
 func withRig(t *testing.T, adjust func(*Config), test func(*testing.T, *rig)) {
 	t.Helper()
-	testenv.Bubble(t, func(t *testing.T) { test(t, newRig(t, adjust)) })
+	synctest.Test(t, func(t *testing.T) { test(t, newRig(t, adjust)) })
 }
 
 // newRig starts a server on a network of its own. The test must run in virtual time.

@@ -4,6 +4,7 @@ import (
 	"io"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
@@ -16,7 +17,7 @@ import (
 // Goal: Stop ends everything, including a stream without end and a server that never
 // served. Method: a bubble, a stream of events, a call after Stop.
 func TestServer_StopEndsAll(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		on := memnet.Loopback(t)
 		s, err := New(Config{Node: newFakeNode(), Self: 1, Client: listenOn(t, on), HTTP: listenOn(t, on)})
 		testenv.Check(t, err)

@@ -268,7 +268,7 @@ func TestSlow_SteadyClientsAreServed(t *testing.T) {
 	testenv.Long(t)
 	for _, test := range transfers {
 		t.Run(test.name, func(t *testing.T) {
-			testenv.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				r, began := newLineRig(t), time.Now()
 				var clients sync.WaitGroup
 				for range 2 {
@@ -302,7 +302,7 @@ func TestSlow_StalledClientsBlockNoOthers(t *testing.T) {
 			continue
 		}
 		t.Run(test.name, func(t *testing.T) {
-			testenv.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				const stalled = 6
 				r, turns := newLineRig(t), time.Duration(1)
 				if slices.Contains(inParts, test.name) {
@@ -327,7 +327,7 @@ func TestSlow_StalledClientsBlockNoOthers(t *testing.T) {
 // Goal: backups that have stalled give way to a new one. Method: in virtual time, as many as may be
 // sent, and another one at once and after a while.
 func TestSlow_StalledBackupsGiveWay(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newLineRig(t)
 		backup := func(c lineClient) error { return c.post("maintenance/snapshot", strings.NewReader("{}"), lineBytes) }
 		for range listen.BackupsMax {
@@ -347,7 +347,7 @@ func TestSlow_StalledBackupsGiveWay(t *testing.T) {
 // Goal: a request that stops arriving is ended, and its client learns why. Method: in virtual time,
 // a body in JSON that lacks its end.
 func TestSlow_StalledRequestEnds(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newLineRig(t)
 		c, err := r.port.Dial()
 		if err != nil {

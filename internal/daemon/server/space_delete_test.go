@@ -3,11 +3,11 @@ package server
 import (
 	"errors"
 	"testing"
+	"testing/synctest"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 
-	"veche/internal/dev/testenv"
 	"veche/internal/state/store"
 	"veche/raft"
 )
@@ -15,7 +15,7 @@ import (
 // Neither the quota nor a full log refuses a request that only deletes. The store is filled,
 // and then gets a quota far below its size.
 func TestSpace_DeletesBeyondTheQuota(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, func(c *Config) { c.Node.(*fakeNode).status.Role = raft.Follower }) // a leader would set its own quota
 		ctx, leases := r.context(), pb.NewLeaseClient(r.conn)
 		if _, err := leases.LeaseGrant(ctx, &pb.LeaseGrantRequest{ID: 7, TTL: 3600}); err != nil {

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -104,7 +105,7 @@ func TestSpace_StrictRetentionCostsPuts(t *testing.T) {
 
 // Goal: only the leader compacts and sets the quota. Method: a follower with a due compaction.
 func TestSpace_FollowersDecideNothing(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newRig(t, func(c *Config) {
 			c.Quota, c.Compaction = 100_000, Compaction{Revisions: 1}
 			c.Node.(*fakeNode).status.Role = raft.Follower
@@ -126,7 +127,7 @@ func TestSpace_FollowersDecideNothing(t *testing.T) {
 
 // A quota that differs from the stored one applies to the first write after the start.
 func TestSpace_QuotaAppliesFromTheFirstWrite(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for _, c := range []struct {
 			name         string
 			stored, want int64

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/coder/websocket"
 	"go.etcd.io/etcd/api/v3/authpb"
@@ -114,7 +115,7 @@ func TestUsers_OverHTTP(t *testing.T) {
 
 // Goal: on a server with Veche's keys, roles work as before and users beside them, with no certificate.
 func TestUsers_BesideRoles(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r, ring := newSecureRig(t, cheapHashes)
 		ctx := r.context()
 		enableUsers(ctx, t, r.conn)

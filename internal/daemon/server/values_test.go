@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -220,7 +221,7 @@ func readsOfValues() map[string]func(*diskRig) string {
 func TestValues_SlowReadsAreRight(t *testing.T) {
 	for name, request := range readsOfValues() {
 		t.Run(name, func(t *testing.T) {
-			testenv.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				r, twin := newDiskRig(t, true), newDiskRig(t, false)
 				r.fill()
 				twin.fill()
@@ -240,7 +241,7 @@ func TestValues_DamageIsNotServed(t *testing.T) {
 	delete(requests, "dashboard") // it shows the rest
 	for name, request := range requests {
 		t.Run(name, func(t *testing.T) {
-			testenv.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				r := newDiskRig(t, true)
 				r.fill()
 				r.damaged.Store(true)
@@ -256,7 +257,7 @@ func TestValues_DamageIsNotServed(t *testing.T) {
 // Goal: a watch that is up to date gets every value, also those that a compaction discards before they
 // are read. Method: the read for its first event is overtaken.
 func TestValues_WatchIsOvertaken(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newDiskRig(t, true)
 		r.fill()
 		w := r.watch(r.context())
@@ -273,7 +274,7 @@ func TestValues_WatchIsOvertaken(t *testing.T) {
 // Goal: a revision with more values than the hub loads arrives whole and once. Method: delete 3 MiB under
 // a watch that wants the previous values.
 func TestValues_WatchOfALargeRevision(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newDiskRig(t, true)
 		want := "0@5"
 		for k, key := range []string{"a", "b", "c"} {
@@ -296,7 +297,7 @@ func TestValues_WatchOfALargeRevision(t *testing.T) {
 // Goal: what may exceed the memory for answers is still served after the container has shrunk, and a revision that no
 // longer fits cancels its watcher. Method: lower the limit below two values, under a stream that is open.
 func TestValues_AreServedAfterMemoryHasShrunk(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newDiskRig(t, true)
 		const size = 200 << 10
 		e, value := v3electionpb.NewElectionClient(r.conn), bytes.Repeat([]byte("v"), size)
@@ -333,7 +334,7 @@ func TestValues_AreServedAfterMemoryHasShrunk(t *testing.T) {
 
 // Goal: an observer gets the values that a leader has on disk. Method: the present one, and the next.
 func TestValues_AreObserved(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newDiskRig(t, true)
 		leader, e := r.fill(), v3electionpb.NewElectionClient(r.conn)
 		stream, err := e.Observe(r.context(), &v3electionpb.LeaderRequest{Name: leader.Name})
@@ -353,7 +354,7 @@ func TestValues_AreObserved(t *testing.T) {
 // Goal: an answer that can never fit is refused before a value is loaded, and one that fits loads each
 // once. Method: count the reads of the disk.
 func TestValues_AreNotLoadedForARefusal(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		r := newDiskRig(t, true)
 		keys := r.s.memory.Large.Max>>20 + 1
 		for k := range keys {

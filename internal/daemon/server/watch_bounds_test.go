@@ -7,13 +7,12 @@ import (
 	"math"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
 	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"google.golang.org/grpc"
-
-	"veche/internal/dev/testenv"
 )
 
 // putMany puts keys below k/ with values of 1 MB.
@@ -26,7 +25,7 @@ func (r *diskRig) putMany(keys int) {
 // Goal: a delete of more values on disk than the memory for answers has reaches a watcher in fragments. A watcher
 // without fragments is canceled, and nothing is loaded for it. Method: etcd's client, live and from the past.
 func TestWatch_DeleteThatExceedsTheMemory(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const keys, deleted = 30, 32
 		r := newDiskRig(t, true)
 		r.putMany(keys)
@@ -89,7 +88,7 @@ func TestValues_StalledStreamsKeepNoGarbage(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			testenv.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				r := newDiskRig(t, true)
 				r.putMany(8)
 				conn := r.connect(grpc.WithStaticStreamWindowSize(64 << 10)) // so that it soon takes no more
@@ -111,7 +110,7 @@ func TestValues_StalledStreamsKeepNoGarbage(t *testing.T) {
 // Goal: a backup whose client reads nothing frees its garbage on a disk that is short of room, and says why it
 // has ended. On a roomy disk a slow one finishes. Method: all values are discarded during its first piece.
 func TestBackup_GivesWayToTheDisk(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for name, backup := range map[string]func(*diskRig, func([]byte) error) error{
 			"backup": func(r *diskRig, send func([]byte) error) error {
 				return r.s.service.Backup(r.context(), "n1", "1", false, send)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"veche/internal/dev/child"
 	"veche/internal/dev/testenv"
@@ -45,7 +46,7 @@ type Cluster[N Node, M, C any] struct {
 // Virtual runs a test in virtual time. Spaces separate the names of the founders, of which none is open yet.
 func (l Library[N, M, C]) Virtual(t *testing.T, founders string, test func(*testing.T, *Cluster[N, M, C])) {
 	t.Helper()
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := l.newCluster(t, "")
 		c.World = vechetest.New(strings.Fields(founders)...)
 		c.Peers = c.World.Peers()

@@ -8,6 +8,7 @@ import (
 	"os"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"veche/internal/dev/testenv"
@@ -33,7 +34,7 @@ func TestConn_Faults(t *testing.T) {
 		"paused":       {func(p *Process) { p.Pause(true) }, "", os.ErrDeadlineExceeded},
 		"ended":        {(*Process).End, "", io.EOF},
 	} {
-		testenv.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			n := New()
 			acceptor := n.Start(there)
 			l, err := acceptor.Listen(":1")
@@ -55,7 +56,7 @@ func TestConn_Faults(t *testing.T) {
 
 // Goal: a write waits for a reader once the window is full, and what a paused process writes ends with it.
 func TestConn_WindowAndPause(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		n := New()
 		p := n.Start(here)
 		near, far := p.Pipe(n.Start(there))

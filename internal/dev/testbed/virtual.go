@@ -12,7 +12,6 @@ import (
 	"veche/internal/daemon/platform"
 	"veche/internal/dev/child"
 	"veche/internal/dev/memnet"
-	"veche/internal/dev/testenv"
 )
 
 // virtual is the network of a cluster in virtual time.
@@ -36,7 +35,7 @@ func (o Options) Virtual(t *testing.T, servers int, test func(*Cluster)) {
 	// A recovery asks for signals. The first such call starts goroutines of the runtime, which must not be in a bubble.
 	_, stop := signal.NotifyContext(t.Context(), syscall.SIGWINCH)
 	stop()
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		t.Helper()
 		// A bubble begins in 2000, but terms and revisions are derived from dates since the first release.
 		time.Sleep(time.Until(time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)))

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"veche/internal/dev/testenv"
@@ -14,7 +15,7 @@ import (
 // Goal: one frozen voter causes no warning, and a warning blames only the voters that were asked.
 func TestCall_WarnsOnlyOfWhatItHasTried(t *testing.T) {
 	for frozen, blamed := range map[int32]int{1: 0, 2: 2} {
-		testenv.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			var log strings.Builder
 			c := newClient(nil, 200*time.Millisecond, slog.New(slog.NewTextHandler(&log, nil)))
 			defer c.cancel()
@@ -39,7 +40,7 @@ func TestCall_WarnsOnlyOfWhatItHasTried(t *testing.T) {
 
 // Goal: a request that waits at a silent endpoint follows when another request has made the client move.
 func TestCall_FollowsAMove(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newClient(nil, 100*time.Millisecond, slog.New(slog.DiscardHandler))
 		defer c.cancel()
 		for _, addr := range []string{"silent:1", "sound:1"} {

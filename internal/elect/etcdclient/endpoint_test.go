@@ -6,6 +6,7 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -46,7 +47,7 @@ func TestEndpoint_ConnectsAnewIfReferred(t *testing.T) {
 		status.ErrorProto(reworded):                              4,
 		status.Error(codes.Unavailable, "etcdserver: no leader"): 1,
 	} {
-		testenv.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			on := memnet.Loopback(t)
 			serve := func(refusal error) string {
 				l, err := on.Listen("127.0.0.1:0")
@@ -93,7 +94,7 @@ func (mute) Watch(s pb.Watch_WatchServer) error {
 
 // Goal: a watch does not stay behind at a member that has told its client to connect anew.
 func TestEndpoint_WatchEndsWithItsConnection(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		on := memnet.Loopback(t)
 		var servers []*grpc.Server
 		var addrs []string

@@ -6,6 +6,7 @@ import (
 	"net"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -63,7 +64,7 @@ func behindOneAddress(t *testing.T, known uint64, members ...*laggard) (client *
 
 // Goal: a client stays with a cluster that answers late, although its further connections lead to a restored one.
 func TestLone_StaysWithItsCluster(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		old, restored := &laggard{cluster: 1<<32 | 7, delay: 300 * time.Millisecond}, &laggard{cluster: 2<<32 | 7}
 		client, ask := behindOneAddress(t, old.cluster, old, restored)
 		if ask(); client.Known().Cluster != old.cluster || restored.requests.Load() == 0 {
@@ -74,7 +75,7 @@ func TestLone_StaysWithItsCluster(t *testing.T) {
 
 // Goal: a slow server gets each request once, as soon as the client knows that all its connections lead there.
 func TestLone_SparesASlowServer(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		slow := &laggard{cluster: 7, delay: 1300 * time.Millisecond}
 		_, ask := behindOneAddress(t, 7, slow)
 		for range 10 {

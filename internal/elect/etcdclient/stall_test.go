@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -51,7 +52,7 @@ func TestRenewal_OverASecondConnection(t *testing.T) {
 		"frozen server":   {after: time.Microsecond, frozen: true},
 		"another cluster": {after: time.Microsecond, foreign: true},
 	} {
-		testenv.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			wires, service, server := memnet.New(), &renewer{}, grpc.NewServer(grpc.WaitForHandlers(true))
 			process := wires.Start(there)
 			l, err := process.Listen(":1")

@@ -6,6 +6,7 @@ import (
 	"net"
 	"slices"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"veche/internal/dev/memnet"
@@ -17,7 +18,7 @@ import (
 // it.
 // Method: no request is sent; the test only sees where a call would send it.
 func TestVoters_LeavesAClosedConnection(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c, err := AmongVoters(network.WithDial(t.Context(), memnet.Loopback(t).Dialer(0)), time.Hour,
 			slog.New(slog.DiscardHandler))
 		testenv.Check(t, err)
@@ -55,7 +56,7 @@ func TestVoters_LeavesAClosedConnection(t *testing.T) {
 
 // Goal: a new voter is reached at once, although the dial to the one whose place it takes still hangs.
 func TestVoters_AbandonsTheDialToAReplacedOne(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		dialed := make(chan string, 100)
 		c, err := Through(t.Context(), func(ctx context.Context, _, addr string) (net.Conn, error) {
 			dialed <- addr

@@ -7,13 +7,11 @@ import (
 	"time"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
-
-	"veche/internal/dev/testenv"
 )
 
 // Goal: the test bed does not hang on a stream whose server is silent. Method: a second request waits behind the one that opens it.
 func TestWatchStream_LetsVirtualTimePass(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w, began := new(watchStream), time.Now()
 		w.ctx, w.cancel = context.WithTimeout(t.Context(), time.Second)
 		w.open = func() (pb.Watch_WatchClient, error) { <-w.ctx.Done(); return nil, w.ctx.Err() }

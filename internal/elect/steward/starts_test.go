@@ -2,14 +2,13 @@ package steward
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"veche/internal/dev/testenv"
 )
 
 // Goal: a command counts as broken while it keeps failing, but not for ever at a standby that gets no further start.
 func TestStarts_FailureIsForgottenInTheEnd(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := &command{loop: &loop{ctx: t.Context(), inbox: make(chan func())}}
 		c.noteFailure()
 		<-time.After(failureCounts / 2)

@@ -13,7 +13,6 @@ import (
 
 	"google.golang.org/grpc/test/bufconn"
 
-	"veche/internal/dev/testenv"
 	"veche/internal/service/auth"
 	"veche/internal/service/listen"
 )
@@ -26,7 +25,7 @@ func TestMemory_JSONRequestHasArrived(t *testing.T) {
 		body string // of 4 bytes
 		want int
 	}{{"1234", http.StatusOK}, {"123", http.StatusTooManyRequests}} {
-		testenv.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			s := &Front{cfg: Config{Memory: listen.NewMemory(1 << 20)}}
 			listener := bufconn.Listen(1 << 10)
 			guard := &listen.Guard{Gate: auth.NewGate(nil, "n1", nil), Log: slog.New(slog.DiscardHandler)}

@@ -24,7 +24,6 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 	"golang.org/x/crypto/bcrypt"
 
-	"veche/internal/dev/testenv"
 	"veche/internal/state/store"
 	"veche/internal/sys/secure"
 )
@@ -212,7 +211,7 @@ func (withoutUsers) CurrentAuth(context.Context) (*store.Auth, error) { return n
 // Goal: a simple token works on a member that is behind, after restarts, and while it is used. It ends
 // after its time, and with its signer's member.
 func TestSimpleToken_Lifetime(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		before := c.Auth()
 		used, idle := mustLogin(t, c.gate(1, ""), "ann"), mustLogin(t, c.gate(1, ""), "ann")
@@ -264,7 +263,7 @@ func TestJWT(t *testing.T) {
 	public, private, _ := ed25519.GenerateKey(nil)
 	privateFile, publicFile := writeKeys(t, private, public)
 	publicText, _ := os.ReadFile(publicFile)
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		issuer, verifier := c.gate(1, "jwt,sign-method=EdDSA,ttl=1m,priv-key="+privateFile), c.gate(2, "jwt,sign-method=EdDSA,pub-key="+publicFile)
 		_, other, _ := ed25519.GenerateKey(nil)
@@ -340,7 +339,7 @@ func TestParseTokenOptions_NamesMistakes(t *testing.T) {
 
 // Goal: only the present password logs in, by Login and in a request, also once one is remembered.
 func TestLogin_NeedsThePresentPassword(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		g := c.gate(1, "")
 		check := func(user, password string, want error) {
@@ -367,7 +366,7 @@ func TestLogin_NeedsThePresentPassword(t *testing.T) {
 // Goal: a storm of wrong passwords takes no more than its workers, and keeps out neither a client that has
 // logged in before nor another user. Method: more guesses than may wait, and a hash that takes a second.
 func TestPasswords_InAStorm(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		g := newCluster(t).gate(1, "")
 		p := g.users.passwords
 		p.workers = make(chan struct{}, 1)
@@ -422,7 +421,7 @@ func TestPasswords_NoneForAUserWithout(t *testing.T) {
 
 // Goal: a stream over HTTP needs its right, and ends with it.
 func TestNewMux_EndsAStreamWithItsRight(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t)
 		g, open := c.gate(1, ""), make(chan string, 2)
 		mux := g.NewMux(map[string]http.Handler{"GET /cluster": http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {

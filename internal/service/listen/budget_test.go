@@ -7,8 +7,6 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"veche/internal/dev/testenv"
 )
 
 // A transfer is a Transfer that a test moves.
@@ -67,7 +65,7 @@ func waitFor(t *testing.T, b *Budget, bytes int64) <-chan *Charge {
 // Goal: bulk charges get room in their order, minor ones may pass, and a wait that is given up
 // lets the next one in. Method: one budget, step by step.
 func TestBudget_BulkWaitsItsTurn(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		b := &Budget{Max: 100, Minor: 10}
 		if _, ok := b.Wait(t.Context(), 101); ok {
 			t.Error("there is room for more than the budget")
@@ -109,7 +107,7 @@ func TestBudget_JudgesProgress(t *testing.T) {
 		{"a trickle, while another waits", 10, false, true, "after 5s, expired: false"},
 		{"stalled, in a budget that expires", 0, true, false, "after 10s, expired: true"},
 	} {
-		testenv.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			b, began, ended := &Budget{Max: 100, Expires: test.expires}, time.Now(), make(chan string, 1)
 			moving := &transfer{abort: func(expired bool) {
 				ended <- fmt.Sprintf("after %v, expired: %v", time.Since(began).Truncate(time.Second), expired)

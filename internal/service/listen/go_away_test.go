@@ -11,6 +11,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"golang.org/x/net/http2"
@@ -126,7 +127,7 @@ func TestGoAway_WaitsForALongFrame(t *testing.T) {
 // Goal: a client of gRPC gets its error and connects anew, also if it offers both protocols, so that it is relayed.
 func TestGoAway_ClientConnectsAnew(t *testing.T) {
 	for _, offers := range [][]string{{"h2"}, {"h2", "http/1.1"}} {
-		testenv.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			on, ca := memnet.Loopback(t), testpki.New(t, testpki.Cfssl)
 			pair := ca.Issue("server", testpki.Server, "127.0.0.1")
 			keys, err := secure.OpenFiles(secure.Files{Cert: pair.Cert, Key: pair.Key}, nil)

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"veche/internal/dev/memnet"
@@ -18,7 +19,7 @@ import (
 // Goal: the requests of a stranger that offers both protocols hold bounded memory, and give way to
 // those of the next client. Method: keep as many handlers waiting as the budget has room for.
 func TestHTTP2_WaitingRequestsGiveWay(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		on := memnet.Loopback(t)
 		const room = 4
 		ca := testpki.New(t, testpki.Cfssl)

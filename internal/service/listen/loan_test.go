@@ -7,7 +7,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"veche/internal/dev/testenv"
 	"veche/internal/service/memory"
 )
 
@@ -58,7 +57,7 @@ func TestLoan_AdmitsACrowd(t *testing.T) {
 // Goal: the loan lasts while it is used, ends when the clients have left, and costs the newest
 // connections if the store outgrows its capacity.
 func TestLoan_ReturnsToTheStore(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s, conns := crowd(512<<20, false)
 		m := s.memory
 		m.Streams.Free(m.Streams.Bytes()) // since nothing here frees them with their connections

@@ -8,6 +8,7 @@ import (
 	"net"
 	"runtime"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.uber.org/goleak"
@@ -90,7 +91,7 @@ func FuzzDetectProtocol(f *testing.F) {
 // Goal: a connection that sends nothing is closed in time. Method: a mux with the
 // shortest timeout.
 func TestMux_SilentConnectionEnds(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		on := memnet.Loopback(t)
 		l, err := on.Listen("127.0.0.1:0")
 		testenv.Check(t, err)
@@ -165,7 +166,7 @@ func TestMux_EvictionCutsNoDecidedConnection(t *testing.T) {
 // Goal: a stranger with many watches of the health costs next to no time. Method: in virtual time,
 // count how often the server looks whether it may read from the connection again.
 func TestFlood_LongRequestsOfStrangers(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		open := &countedContext{Context: t.Context()}
 		c := &Conn{Open: open, first: []byte("x"), owner: &Mux{}}
 		c.Unproven.Store(unprovenMax + 1)

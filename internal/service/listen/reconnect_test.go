@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"veche/internal/dev/memnet"
@@ -45,7 +46,7 @@ func TestSendAway_HoldsOnlyAReconnect(t *testing.T) {
 		"a proxy":           {useless: time.Hour, sends: strings.Repeat("r", 200)},
 		"the server is fit": {useless: holdCheck / 2, want: holdCheck},
 	} {
-		testenv.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			on := memnet.Loopback(t)
 			l, err := on.Listen("127.0.0.1:0")
 			testenv.Check(t, err)

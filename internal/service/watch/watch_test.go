@@ -9,8 +9,6 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
-
-	"veche/internal/dev/testenv"
 )
 
 // recorder is a client that keeps its events, and sends a number of requests for watches of nothing.
@@ -95,7 +93,7 @@ func TestWatch_ManyMissedChanges(t *testing.T) {
 // Goal: a client that sends requests and does not read the answers makes no long queue.
 // Method: requests without end, and a sender that takes the queue now and then.
 func TestWatch_ManyRequestsUnread(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		h, _ := newHub(t)
 		ctx, cancel := context.WithCancel(t.Context())
 		st := h.newStream(&recorder{left: 50_000})

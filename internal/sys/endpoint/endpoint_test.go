@@ -6,9 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"veche/internal/dev/testenv"
 )
 
 // Goal: addresses are read as people type them, and recorded in one form, which is that of earlier
@@ -51,7 +50,7 @@ func TestOverlap_IgnoresSchemes(t *testing.T) {
 
 // Goal: a URL that drops all packets does not use up the time of the next one. Method: virtual time.
 func TestDial_LeavesTimeForTheNextURL(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		_, err := Dial(ctx, []URL{{Addr: "silent:1"}, {Addr: "good:1"}}, func(ctx context.Context, u URL) (net.Conn, error) {

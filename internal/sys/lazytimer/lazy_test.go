@@ -7,8 +7,6 @@ import (
 	"time"
 
 	"pgregory.net/rapid"
-
-	"veche/internal/dev/testenv"
 )
 
 // Whatever other requests do meanwhile, a timer fires at its time unless it was ended before.
@@ -23,7 +21,7 @@ func TestAt_IsATimer(t *testing.T) {
 		})).Draw(rt, "requests")
 		fired := make([]time.Duration, len(requests))
 		var q Queue
-		testenv.Bubble(t, func(*testing.T) {
+		synctest.Test(t, func(*testing.T) {
 			for i, r := range requests {
 				fired[i] = -1
 				go func() {
@@ -51,7 +49,7 @@ func TestAt_IsATimer(t *testing.T) {
 }
 
 func TestAdd_QuickRequestsBeginNothing(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var q Queue
 		var tasks [2]Task
 		for i := range 100 { // they overlap, so that there are sweeps
@@ -73,7 +71,7 @@ func TestWithTimeout_Ends(t *testing.T) {
 		{time.Second, time.Millisecond, 2 * sweepEvery, context.Canceled},
 		{time.Minute, time.Second, time.Second, context.Canceled},
 	} {
-		testenv.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			var q Queue
 			parent, cancelParent := context.WithCancel(t.Context())
 			defer time.AfterFunc(x.canceled, cancelParent).Stop()

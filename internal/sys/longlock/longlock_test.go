@@ -3,14 +3,13 @@ package longlock
 import (
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"veche/internal/dev/testenv"
 )
 
 // Goal: holders take turns, and virtual time passes meanwhile. Method: ten hold it twice for a second.
 func TestMutex_ExcludesInVirtualTime(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var m Mutex
 		var holders sync.WaitGroup
 		began, turns := time.Now(), 0

@@ -6,13 +6,11 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"veche/internal/dev/testenv"
 )
 
 // Goal: readers share the lock, writers do not, and neither starves. Method: each holds it for a second.
 func TestRWMutex_TakesTurns(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		const order = "rrwwrr"
 		var m RWMutex
 		var all sync.WaitGroup

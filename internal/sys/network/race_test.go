@@ -6,9 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"veche/internal/dev/testenv"
 )
 
 // Goal: a race ends as early as its alternatives allow, and loses no result. Method: virtual time, with a lead of 1 s
@@ -24,7 +23,7 @@ func TestRace_OutlastsSilentAndSlowAlternatives(t *testing.T) {
 		"slow final good":    "0 <nil> after 8s, discarded []",
 		"silent bad":         "0 silent\nbad after 9s, discarded []",
 	} {
-		testenv.Bubble(t, func(t *testing.T) {
+		synctest.Test(t, func(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 9*time.Second)
 			defer cancel()
 			kinds, begun, discarded := strings.Fields(alternatives), time.Now(), []int{}

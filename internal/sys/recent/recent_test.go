@@ -4,13 +4,11 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"veche/internal/dev/testenv"
 )
 
 // Goal: a source that hangs costs one goroutine and one wait, however often it is asked.
 func TestValue_OutlastsAHungSource(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		healed, calls, began := make(chan struct{}), 0, time.Now()
 		v := New(-1, func() int { <-healed; calls++; return calls })
 		for range 3 {

@@ -10,14 +10,12 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
-
-	"veche/internal/dev/testenv"
 )
 
 // Goal: functions are called in order, also those after one that ends its goroutine and those
 // that a function adds.
 func TestQueue_KeepsOrder(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var q Queue
 		var called []int
 		open := make(chan struct{})
@@ -41,7 +39,7 @@ func TestQueue_KeepsOrder(t *testing.T) {
 
 // Goal: Flush waits for a slow call, and only once for one that is blocked.
 func TestQueue_Flush(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var q Queue
 		flush := func(want time.Duration) {
 			t.Helper()
@@ -75,7 +73,7 @@ func (p *pipe) Write(b []byte) (int, error) {
 // Goal: a blocked handler gets the lines that had room, with their times and attributes, then the
 // number of the others, and then new ones.
 func TestLogger_DropsAndCounts(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		p := &pipe{open: make(chan struct{})}
 		l := Logger(slog.New(slog.NewTextHandler(p, nil)))
 		derived, then := Logger(l.With("member", "a").WithGroup("g")), time.Now().Format("2006-01-02T15:04:05.000Z07:00")
@@ -105,7 +103,7 @@ func TestLogger_DropsAndCounts(t *testing.T) {
 
 // Goal: the handler's level holds, also after a change.
 func TestLogger_FollowsTheLevel(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var text bytes.Buffer
 		var level slog.LevelVar
 		l := Logger(slog.New(slog.NewTextHandler(&text, &slog.HandlerOptions{Level: &level})))

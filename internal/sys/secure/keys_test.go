@@ -16,9 +16,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
-	"veche/internal/dev/testenv"
 	"veche/internal/sys/keyfile"
 )
 
@@ -203,7 +203,7 @@ func TestWatch_ClosesWhatIsNoLongerValid(t *testing.T) {
 		{"authority expired", 3 * time.Hour, func(*world, string, Pair) { <-time.After(2 * time.Hour) }, "but its authority is not"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			testenv.Bubble(t, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
 				w := newWorld(t)
 				a, p, err := NewAuthority("prod", 2*time.Hour)
 				if err != nil {
@@ -241,7 +241,7 @@ func TestWatch_ClosesWhatIsNoLongerValid(t *testing.T) {
 // Goal: the log says every day that a certificate expires, and the certificate is still usable
 // then. Method: a month in virtual time.
 func TestWatch_WarnsBeforeTheEnd(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		dir := t.TempDir()
 		w.write(dir, w.issue(w.authority, Identity{"prod", Member, "n1"}, func(c *x509.Certificate) {
@@ -267,7 +267,7 @@ func TestWatch_WarnsBeforeTheEnd(t *testing.T) {
 // Goal: strangers cannot fill the log, nor hide what others do wrong. Method: errors from many
 // addresses, with details that differ.
 func TestSay_IsBounded(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		w := newWorld(t)
 		k := w.keys(Member, "n1")
 		for n := range 10_000 {

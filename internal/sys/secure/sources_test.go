@@ -8,9 +8,8 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
-
-	"veche/internal/dev/testenv"
 )
 
 // fakeDNS knows that 10.0.0.2 is n2.etcd.prod.example, and that the name alias leads there too. It
@@ -50,7 +49,7 @@ func (noDNS) LookupNetIP(context.Context, string, string) ([]netip.Addr, error) 
 
 // Goal: an answer of DNS is kept for a while, and only for its address. Method: virtual time.
 func TestSources_KeepAnAnswerForAWhile(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var s sources
 		check := func(last byte, dns resolver) error {
 			return s.check(&x509.Certificate{DNSNames: []string{"alias"}}, &net.TCPAddr{IP: net.IPv4(10, 0, 0, last)}, dns)

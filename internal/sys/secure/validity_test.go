@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"veche/internal/dev/testenv"
@@ -18,7 +19,7 @@ import (
 // Goal: keys list what they depend on, and warn only of what needs an operator. Method: files with
 // chains and bundles; each certificate is named by its subject, and has a "!" if it causes a warning.
 func TestValidities_ListWhatMatters(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		day := func(n int) time.Time { return time.Now().Add(time.Duration(n) * 24 * time.Hour) }
 		write := func(text []byte) string {
 			name := filepath.Join(t.TempDir(), "file")

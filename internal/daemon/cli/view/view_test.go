@@ -4,17 +4,17 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"veche/internal/dev/memnet"
-	"veche/internal/dev/testenv"
 	"veche/internal/sys/network"
 )
 
 // Goal: a member answers under any name of its machine, also one that it does not know. Method:
 // look at the name in the request, which a member compares with its own ones.
 func TestFetchReport_NamesNoHost(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		on := memnet.Loopback(t)
 		asked := make(chan string, 1)
 		s := memnet.StartHTTP(t, on, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { asked <- r.Host }))
@@ -68,7 +68,7 @@ func TestMajorityContact_IsTheSlowestThatAMajorityNeeds(t *testing.T) {
 // Goal: a failed TLS connection is not reported as silence. Method: the first of two endpoints wants TLS, and the
 // second returns no report.
 func TestNoReport_NamesTheFailedTLS(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		on := memnet.Loopback(t)
 		var endpoints []string
 		for _, text := range []string{"this port needs TLS", ""} {

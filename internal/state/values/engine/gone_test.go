@@ -4,6 +4,7 @@ import (
 	"errors"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"veche/internal/dev/testenv"
@@ -11,7 +12,7 @@ import (
 
 // Goal: a read of a file that went with the directory, and is not open, waits. It must not report damage, which ends the server.
 func TestFolder_ReadWaitsForTheDirectory(t *testing.T) {
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		var gone atomic.Bool
 		cfg := testConfig(filled(t))
 		cfg.Gone = gone.Load

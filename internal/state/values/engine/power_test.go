@@ -7,6 +7,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"veche/host"
@@ -46,7 +47,7 @@ func TestPowerCuts_LoseNothingAcknowledged(t *testing.T) {
 		cuts /= 3
 	}
 	later := []phase{inFlush, inCheckpoint, inCollection, inRecovery, inRewrite, inFetch, inFetch}
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		for round := 0; hits[anyPhase] < cuts; round++ {
 			h := &history{t: t, site: newSite(t, random.Uint64()), random: random, model: store.New()}
 			first := []phase{inFirstSpill, inFirstSpill, anyPhase}
@@ -188,7 +189,7 @@ func (h *history) command() []byte {
 // snapshot, and then compacts all values of that.
 func TestSite_FreesSpaceWhileAMemberIsDown(t *testing.T) {
 	random := rand.New(rand.NewPCG(testenv.Seed(t), 0))
-	testenv.Bubble(t, func(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
 		s := newSite(t, 0)
 		h, voter := &history{t: t, site: s, random: random, model: store.New()}, s.members[0]
 		s.snapshotBytes = 4 << 10
