@@ -10,9 +10,10 @@ import (
 
 var errDuration = errors.New("it must be a number with the unit ms, s, m or h, like 500ms, 15s or 1h30m")
 
-// ExplainDuration returns the error of a flag's value. If package time has refused it, the result has examples instead.
+// ExplainDuration returns the error of a flag's value. If that is no duration, the result names the units instead.
 func ExplainDuration(err error) error {
-	if err != nil && strings.HasPrefix(err.Error(), "time: ") { // that package exports no type for its errors
+	// Neither package time nor pflag exports a type for this error.
+	if text := fmt.Sprint(err); strings.HasPrefix(text, "time: ") || strings.HasPrefix(text, "must be a duration") {
 		return errDuration
 	}
 	return err

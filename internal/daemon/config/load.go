@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode"
 
@@ -165,11 +164,7 @@ func (a *assignment) set() error {
 	case a.name == "watch-progress-notify-interval" && slices.Contains([]string{"0", "0s", "0ns"}, value):
 		value = a.flag.DefValue // as in etcd
 	}
-	err := a.flag.Value.Set(value)
-	if _, ok := errors.AsType[*strconv.NumError](err); ok {
-		return errors.New("it must be a whole number, and not a negative one")
-	}
-	return cli.ExplainDuration(err)
+	return cli.ExplainDuration(a.flag.Value.Set(value))
 }
 
 // resolve returns an assignment without a value for a name, and whether there is such a setting.

@@ -68,7 +68,7 @@ func TestPods_FailOnAnyDoubt(t *testing.T) {
 			{"pods?", 200, `{"kind": "PodList", "items": [{}]}`, "no list of pods"},
 			{"pods?", 200, `{"kind": "PodList", "items": [`, "JSON"},
 			{"pods?", 200, `{"kind": "PodList", "metadata": {"continue": "more"}}`, "pages"},
-			{"pods/b", 200, `{"kind": "Pod"}`, "not the pod b"},
+			{"pods/b", 200, `{"kind": "Pod"}`, "asked for the pod b, and has sent something else"},
 			{"pods/b", 404, `page not found`, "404"},
 			{"pods/b", 404, `{"kind": "Status", "reason": "NotFound", "details": {}}`, "404"},
 		} {

@@ -55,6 +55,7 @@ func TestMemory_JSONRequestHasArrived(t *testing.T) {
 			if err != nil || res.StatusCode != test.want {
 				t.Errorf("%v, %v, want %d", res, err, test.want)
 			}
+			time.Sleep(time.Second) // net/http lingers before it closes a connection whose body it has not read
 		})
 	}
 }
