@@ -2,6 +2,7 @@ package secure
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -203,6 +204,10 @@ func (c *Conn) ClientCertificate() *x509.Certificate {
 // OfferedHTTP1 reports whether the client has offered HTTP/1.1 in a completed handshake, which
 // clients of gRPC do not.
 func (c *Conn) OfferedHTTP1() bool { return c.done.Load() && c.http1 }
+
+// HandshakeContext does the handshake as Read does, so only the connection's deadlines end it. An http.Server calls
+// it first, and would otherwise bypass the checks and explanations of this package.
+func (c *Conn) HandshakeContext(context.Context) error { return c.handshake() }
 
 // Read reads from the connection.
 func (c *Conn) Read(p []byte) (int, error) {
