@@ -1,4 +1,4 @@
-# For golangci-lint 2.12.2; run it with make lint.
+# For golangci-lint 2.16.0; run it with make lint.
 version: "2"
 run:
   allow-serial-runners: true

@@ -114,7 +114,7 @@ func FuzzGatewayJSON(f *testing.F) {
 	testenv.Check(f, err)
 	served := make(chan error, 1)
 	go func() { served <- s.Serve() }()
-	f.Cleanup(func() { s.Stop(f.Context()); <-served })
+	f.Cleanup(func() { s.Stop(f.Context()); testenv.Check(f, <-served) })
 	f.Fuzz(func(t *testing.T, which uint8, body string) {
 		req, err := http.NewRequestWithContext(t.Context(), "POST", paths[int(which)%len(paths)], strings.NewReader(body))
 		testenv.Check(t, err)
