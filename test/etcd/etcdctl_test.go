@@ -137,7 +137,7 @@ func TestEtcdctl_SeesTheSameAsWithEtcd(t *testing.T) {
 	veche, etcd := start(t, "veche"), start(t, "etcd")
 	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	defer w.Flush()
-	fmt.Fprintln(w, "etcdctl …\tmembers\tsame as etcd 3.7.3")
+	fmt.Fprintln(w, "etcdctl …\tmembers\tsame as etcd 3.7.5")
 	different := map[string]bool{}
 	for m := range members {
 		for i, s := range script {

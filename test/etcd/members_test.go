@@ -105,7 +105,7 @@ func (p *pair) both(at func(*cluster) *testbed.Member, line string) {
 // print shows what was compared.
 func (p *pair) print() {
 	w := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(w, "etcdctl …\tsame as etcd 3.7.3")
+	fmt.Fprintln(w, "etcdctl …\tsame as etcd 3.7.5")
 	for _, line := range p.lines {
 		fmt.Fprintf(w, "%s\t%v\n", line, !p.different[line])
 	}

@@ -44,7 +44,7 @@ func TestStatus_Report(t *testing.T) {
 		if g, w := mustJSON(t, got), mustJSON(t, want); g != w {
 			t.Errorf("got  %s\nwant %s", g, w)
 		}
-		if _, text := r.ask("GET", r.clientURL("/version"), ""); strings.TrimSpace(text) != `{"etcdserver":"3.7.3","etcdcluster":"3.7.0","storage":"3.7.0","veche":"0.1.0-test"}` {
+		if _, text := r.ask("GET", r.clientURL("/version"), ""); strings.TrimSpace(text) != `{"etcdserver":"3.7.5","etcdcluster":"3.7.0","storage":"3.7.0","veche":"0.1.0-test"}` {
 			t.Errorf("version %s", text)
 		}
 		var id ID
@@ -61,7 +61,7 @@ func TestStatus_ForEtcdsClients(t *testing.T) {
 		r.put("a", "1")
 		st, err := pb.NewMaintenanceClient(r.conn).Status(r.context(), &pb.StatusRequest{})
 		testenv.Check(t, err)
-		if st.Version != "3.7.3" || st.StorageVersion != "3.7.0" || st.Leader != 0xa1 || st.RaftIndex != 11 || st.RaftTerm != 7 ||
+		if st.Version != "3.7.5" || st.StorageVersion != "3.7.0" || st.Leader != 0xa1 || st.RaftIndex != 11 || st.RaftTerm != 7 ||
 			st.RaftAppliedIndex != 10 || st.DbSize <= 0 || len(st.Errors) != 0 || st.Header.Revision != 2 {
 			t.Errorf("status %v", st)
 		}

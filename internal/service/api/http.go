@@ -27,6 +27,6 @@ func NewErrorBody(code uint32, text string) ErrorBody { return ErrorBody{text, c
 
 // The versions of etcd's API. Clients compare them before they use a feature.
 const (
-	EtcdVersion        = "3.7.3" // of a server
+	EtcdVersion        = "3.7.5" // of a server
 	EtcdClusterVersion = "3.7.0" // the same, as etcd reports it for a cluster
 )
