@@ -11,10 +11,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
 
 	"github.com/jackc/pgx/v5/pgconn"
-	"golang.org/x/text/unicode/norm"
 )
 
 // searchPathOption matches the search path in the parameter options.
@@ -79,15 +77,6 @@ func (d *Database) config() (*pgconn.Config, error) {
 	config.RuntimeParams["client_encoding"] = "UTF8"
 	config.RuntimeParams["application_name"] = cmp.Or(config.RuntimeParams["application_name"], "veche")
 	return config, nil
-}
-
-// hasUnevenPassword reports whether libpq and package pgconn may normalize the password differently. Only libpq
-// replaces compatibility characters, and drops invisible ones.
-func (d *Database) hasUnevenPassword() bool {
-	invisible := func(r rune) bool { return unicode.In(r, unicode.Cf, unicode.Variation_Selector) }
-	config, err := d.config()
-	return err == nil && (norm.NFKC.String(config.Password) != norm.NFC.String(config.Password) ||
-		strings.ContainsFunc(config.Password, invisible))
 }
 
 // schemaOf returns the schema of the table. The search path of a role or a session does not count, since candidates

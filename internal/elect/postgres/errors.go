@@ -120,11 +120,6 @@ func (c *Client) explain(err error) error {
 	case unverified && c.db.sslVerifies:
 		return fmt.Errorf("%w. With this kind of URL, ssl=true verifies the server's certificate. Name the file of its "+
 			"authority in sslrootcert, or add sslmode=require to accept any certificate", as("the server is not trusted"))
-	case hasCode(err, invalidPassword) && c.db.hasUnevenPassword():
-		return Refusal{fmt.Errorf("%w. The password has a character such as № or ², which PostgreSQL and psql replace, "+
-			"and Veche does not. In Veche's URL, write No or 2 in its place, which leaves the role's password as it is. "+
-			"Or choose a password in ASCII",
-			as("the server refuses the user or the password"))}
 	case hasCode(err, invalidPassword, invalidAuthorization):
 		return Refusal{as("the server refuses the user or the password")}
 	case hasCode(err, invalidCatalogName):

@@ -148,13 +148,11 @@ func TestConnect_NamesTheCause(t *testing.T) {
 	}
 }
 
-// Goal: the error explains a password that only libpq takes, and its advice works.
-func TestConnect_ExplainsAnUnevenPassword(t *testing.T) {
+// Goal: a password is normalized as in libpq, so it works as it was written.
+func TestConnect_NormalizesThePassword(t *testing.T) {
 	s := newServer(t)
 	s.sql("create role odd login in role app password 'дом№5²'")
-	open(t, s.URLOf("odd", "дом№5²", "app")).mustRefuse("refuses the user or the password", "write No or 2")
+	open(t, s.URLOf("odd", "дом№5²", "app")).mustConnect()
 	open(t, s.URLOf("odd", "домNo52", "app")).mustConnect()
-	if err := open(t, s.URLOf("odd", "дом", "app")).refusal("refuses"); strings.Contains(err.Error(), "psql") {
-		t.Errorf("a wrong password gets %q", err)
-	}
+	open(t, s.URLOf("odd", "дом", "app")).mustRefuse("refuses the user or the password")
 }
