@@ -2,7 +2,9 @@ package host
 
 import (
 	"fmt"
+	"io"
 	"path"
+	"slices"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -76,6 +78,46 @@ func TestScrubber_RepairsEveryFile(t *testing.T) {
 			})
 		})
 	}
+}
+
+// slowTally takes a second to save a snapshot.
+type slowTally struct{ tally }
+
+func (s *slowTally) Snapshot() func(io.Writer) error {
+	write := s.tally.Snapshot()
+	return func(w io.Writer) error { time.Sleep(time.Second); return write(w) }
+}
+
+// Goal: one scrub repairs a log whose commands are only in the damaged file, and loses none. Method: a member keeps
+// one entry in memory. Its snapshot is slow, so the renewal has to wait for it.
+func TestScrubber_RepairsAnUnloadedLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := newTown(t, 1, func(c *Config) { c.StateMachine, c.LogMemoryBytes = &slowTally{}, 1 })
+		v.startAll()
+		s := v.seats[0]
+		for k := range 50 {
+			_, err := s.h.Propose(t.Context(), fmt.Append(nil, k))
+			testenv.Check(t, err)
+		}
+		synctest.Sleep(time.Second)
+		names, err := s.fs.List(s.dir)
+		if !slices.ContainsFunc(names, func(name string) bool {
+			return path.Ext(name) == ".wal" && s.fs.(*wal.MemFS).Rot(s.dir+"/"+name, 4097, 1)
+		}) {
+			t.Fatalf("the files are %v: %v", names, err)
+		}
+		synctest.Sleep(scrubFirst + 10*time.Second)
+		v.stop(s)
+		v.tweak = nil
+		v.startAll()
+		_, err = s.h.Propose(t.Context(), []byte("last"))
+		testenv.Check(t, err)
+		for k := range 50 {
+			if n := times(s.h, fmt.Sprint(k)); n != 1 {
+				t.Fatalf("command %d is there %d times", k, n)
+			}
+		}
+	})
 }
 
 // Goal: members that have lost their promises wait for as long as those were, although their timeout is short now.

@@ -53,7 +53,7 @@ func fillBesideAFailure(w *world) {
 // fills while the majority needs it, and the leader still has the entries that it lacks.
 func TestSpace_OvergrownMemberGetsASnapshot(t *testing.T) {
 	const seed = 93040382
-	if text := runSeed(seed, func() { stormOnLeanMembers(seed, map[string]int{}) }); text != "" {
+	if text := replayLeanStorm(seed); text != "" {
 		t.Fatal(text)
 	}
 }

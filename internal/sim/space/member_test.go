@@ -151,7 +151,7 @@ func (w *world) start(on *machine) {
 		w.check(err)
 	}
 	m.group, err = m.loop.Add(replica.GroupConfig{SnapshotBytes: logMax / 8 * 3 / scale, ChunkBytes: 4 << 10,
-		LogMemoryBytes: []int{1, 0, 4 << 10}[on.id%3], Annex: m.disk, Footprint: m, Raft: raft.Config{
+		LogMemoryBytes: w.logMemory[on.id%3], Annex: m.disk, Footprint: m, Raft: raft.Config{
 			Group: group, Self: on.id, Boot: m.log.Boot(), LastBoot: m.log.LastBoot(),
 			Incarnation: m.log.Incarnation(), Initial: w.initial.Clone(),
 			Found: len(w.machines) == 1, QuickStart: true, Heartbeat: 50 * raft.Millisecond, Seed: w.rand.Uint64(),

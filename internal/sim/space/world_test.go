@@ -23,13 +23,16 @@ type world struct {
 
 	results map[raft.Index]string // of the entries; nil if they are not compared
 	mayLose bool                  // some value may be damaged on all members
+
+	logMemory [3]int // the members take these in turn as LogMemoryBytes
 }
 
 // A failure is the panic that ends a seed.
 type failure string
 
 func emptyWorld(seed uint64, count map[string]int) *world {
-	return &world{rand: rand.New(rand.NewPCG(seed, 0)), now: 1, arrives: map[[2]raft.NodeID]raft.Time{}, count: count}
+	return &world{rand: rand.New(rand.NewPCG(seed, 0)), now: 1, arrives: map[[2]raft.NodeID]raft.Time{}, count: count,
+		logMemory: [3]int{1, 0, 4 << 10}}
 }
 
 // add adds a founder.
