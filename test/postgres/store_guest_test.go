@@ -21,7 +21,7 @@ import (
 // Goal: a role with only the manual's privileges elects, locks and stores values, although it may see no statistics,
 // and run no function of the server's administration. It creates no table, since it cannot see pg_restore.
 func TestStore_NeedsOnlyTheDocumentedPrivileges(t *testing.T) {
-	g := newStoreTeam(t, "password_encryption=scram-sha-256")
+	g := newStoreTeam(t)
 	g.run("put first x", 0, "")
 	g.sql(`create role guest login password '` + pgserver.Password + `'; create schema own authorization guest;
 		revoke usage on language plpgsql from public; revoke all on schema public from public;

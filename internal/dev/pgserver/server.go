@@ -89,7 +89,7 @@ func newServer(c Config, fill func(*Server) error) (*Server, error) {
 	settings := slices.Concat([]string{
 		"listen_addresses='" + s.Host + "'", "port=" + s.Port, "unix_socket_directories='" + s.Dir + "'", "fsync=off",
 		"shared_buffers=8MB", "dynamic_shared_memory_type=mmap", keepLog(), "log_checkpoints=off",
-		"wal_retrieve_retry_interval=100ms",
+		"wal_retrieve_retry_interval=100ms", "password_encryption=scram-sha-256",
 	}, c.Settings)
 	if err = fill(s); err == nil {
 		err = errors.Join(s.WriteFile("data/postgresql.conf", strings.Join(settings, "\n")+"\n"),
