@@ -210,6 +210,8 @@ func (s server) further(start func(pgserver.Config) (*pgserver.Server, error)) s
 func (s server) addUser(user, schema string) string {
 	s.t.Helper()
 	s.sql("create role " + identifier(user) + " login password '" + pgserver.Password + "'")
+	// Before PostgreSQL 15, every user may create tables in public.
+	s.sql("revoke create on schema public from public; grant create on schema public to app")
 	return s.URLOf(user, pgserver.Password, pgserver.Database) + "?schema=" + url.PathEscape(schema)
 }
 
