@@ -61,7 +61,8 @@ func TestStatus_ForEtcdsClients(t *testing.T) {
 		r.put("a", "1")
 		st, err := pb.NewMaintenanceClient(r.conn).Status(r.context(), &pb.StatusRequest{})
 		testenv.Check(t, err)
-		if st.Version != "3.7.5" || st.StorageVersion != "3.7.0" || st.Leader != 0xa1 || st.RaftIndex != 11 || st.RaftTerm != 7 ||
+		if st.Version != "3.7.5" || st.StorageVersion != "3.7.0" || st.Leader != 0xa1 ||
+			st.RaftIndex != 11 || st.RaftTerm != 7 ||
 			st.RaftAppliedIndex != 10 || st.DbSize <= 0 || len(st.Errors) != 0 || st.Header.Revision != 2 {
 			t.Errorf("status %v", st)
 		}
