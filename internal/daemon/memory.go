@@ -86,14 +86,16 @@ func newBallast(memory int64, used cli.ByteSize) *ballast {
 
 // fit drops the ballast while the store has much history. That is packed, so it too makes collections rarer without
 // making them longer. The ballast returns only at a far lower size, since a new one may take real memory.
-func (b *ballast) fit(history int64) {
+// It reports whether it has just dropped the ballast.
+func (b *ballast) fit(history int64) (dropped bool) {
 	switch {
 	case b.size == 0:
 	case history > ballastBytes:
-		b.bytes = nil
+		dropped, b.bytes = b.bytes != nil, nil
 	case history < ballastBytes/4 && b.bytes == nil:
 		b.bytes = make([]byte, b.size)
 	}
+	return dropped
 }
 
 // loadLog returns the wal.Options.Loaded that keeps the log in dir within the memory.

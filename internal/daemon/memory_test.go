@@ -35,10 +35,16 @@ func TestLimitLog_KeepsToItsShare(t *testing.T) {
 // Goal: the ballast gives way to much history, and returns when little is left. One for benchmarks stays.
 func TestBallast_GivesWayToHistory(t *testing.T) {
 	b, used := newBallast(1<<20*64, 0), newBallast(0, 4096)
-	for _, step := range []struct{ history, want int64 }{
-		{0, 1 << 20}, {ballastBytes + 1, 0}, {ballastBytes / 2, 0}, {0, 1 << 20},
+	for _, step := range []struct {
+		history, want int64
+		dropped       bool // each time costs a collection
+	}{
+		{0, 1 << 20, false}, {ballastBytes + 1, 0, true}, {ballastBytes + 2, 0, false}, {ballastBytes / 2, 0, false},
+		{0, 1 << 20, false},
 	} {
-		b.fit(step.history)
+		if dropped := b.fit(step.history); dropped != step.dropped {
+			t.Errorf("with %d bytes of history, the ballast is reported as dropped: %v", step.history, dropped)
+		}
 		if used.fit(step.history); int64(len(b.bytes)) != step.want || len(used.bytes) != 4096 {
 			t.Errorf("with %d bytes of history, the ballasts have %d and %d", step.history, len(b.bytes), len(used.bytes))
 		}

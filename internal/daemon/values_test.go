@@ -10,3 +10,23 @@ func TestGCPercent_GrowsWithTheStore(t *testing.T) {
 		}
 	}
 }
+
+// Goal: only packed history makes collections more frequent, and their cost grows no faster than the allocations.
+func TestGCPercent_GivesPackedHistoryLessGarbage(t *testing.T) {
+	for name, c := range map[string]struct {
+		live, versions int64
+		want           int
+	}{
+		"before the first collection":   {0, 0, 100},
+		"many keys and no history":      {1 << 30, 0, 100},
+		"many keys and a little":        {1 << 30, 1_000_000, 100},
+		"a heap below the ballast":      {14 << 20, 100_000, 100},
+		"half of the heap is history":   {27 << 20, 400_000, 70},
+		"nearly all of it is history":   {150 << 20, 4_000_000, 40},
+		"just after loading a snapshot": {60 << 20, 40_000_000, 35},
+	} {
+		if got := gcPercentWithHistory(c.live, c.versions); got != c.want {
+			t.Errorf("%s: %d, want %d", name, got, c.want)
+		}
+	}
+}

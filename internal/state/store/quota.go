@@ -145,5 +145,8 @@ func (s *Store) fits(c *Command) bool {
 // HistorySize returns the part of Size that a Compact at the present revision would free.
 func (s *Store) HistorySize() int64 { return s.changes.ended.size - s.gone.size }
 
+// OldVersions returns how many versions have ended, and are not yet swept after a compaction.
+func (s *Store) OldVersions() int { return s.past.Len() }
+
 // LargeHistorySize returns the part of LargeSize that is also a part of HistorySize.
 func (s *Store) LargeHistorySize() int64 { return s.changes.ended.large - s.gone.large }

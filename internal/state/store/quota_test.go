@@ -55,6 +55,9 @@ func TestQuota_RefusesOnlyGrowth(t *testing.T) {
 	if s.Digest() != before {
 		t.Error("a refused command has changed the store")
 	}
+	if s.OldVersions() != 7 {
+		t.Errorf("the store counts %d old versions, want 7", s.OldVersions())
+	}
 	if history := s.HistorySize(); history < 7*1000 || history > 7*1200 {
 		t.Errorf("the history of 7 versions has %d bytes", history)
 	}

@@ -293,4 +293,5 @@ func (d *Disk) noteStore() {
 	d.large = d.store.LargeSize()
 	d.size.Store(d.large)
 	d.history.Store(d.store.HistorySize())
+	d.old.Store(int64(d.store.OldVersions()))
 }
