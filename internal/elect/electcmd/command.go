@@ -137,7 +137,8 @@ func (e *electCall) declare() *cobra.Command {
 	fs.StringVar(&e.Check, "check", "", "shell command that is run every --ttl; be a candidate only while it succeeds")
 	fs.DurationVar(&e.CheckTimeout, "check-timeout", 0, "how long --check may take (default: --ttl, and at least 2s)")
 	fs.DurationVar(&e.CheckStart, "check-start", 0, "for how long after an election --check may fail, while the job starts")
-	fs.BoolVar(&e.stdio, "stdio", false, "serve the program that started this one, over standard input and output")
+	fs.BoolVar(&e.stdio, "stdio", false,
+		"campaign for the program that started this one, over standard input and output, as the packages do")
 	fs.BoolVar(&e.killOverdue, "kill-overdue", false, "with --stdio: kill the program if a job outlasts its term, "+
 		"and what it has started if it dies within one")
 	fs.BoolVar(&e.Standby, "standby", false, "with --stdio: never become the master, as a test may want")

@@ -71,7 +71,7 @@ func (n *Node) handOver(told time.Time, hasty func() bool) {
 					"in a deploy, start new pods before the old ones stop", "waited",
 					time.Since(began).Round(time.Second))
 			case logged != "" && hasty():
-				n.log.Info("the wait was interrupted, so this voter ends at once", "for", logged)
+				n.log.Info("the wait was interrupted during the shutdown, so this voter ends at once", "for", logged)
 			}
 		})
 		if what == "" {

@@ -109,8 +109,8 @@ func (p *Process) Follow(ctx context.Context, hold func() error) error {
 			heard = time.Now()
 		} else if time.Since(heard) > strangerMax && !warned && ctx.Err() == nil {
 			warned = true
-			p.log.Warn("a process with other settings has taken the peer port, so this one uses the voters that it "+
-				"knows; give both the same settings", "peer", p.addr, "why", err)
+			p.log.Warn("a process with other settings has taken the peer port, so this process goes on with the "+
+				"voters that it knew before; give both the same settings", "peer", p.addr, "why", err)
 		}
 		if !pause(ctx, heard) {
 			return ctx.Err()

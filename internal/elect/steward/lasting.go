@@ -104,8 +104,8 @@ func (l *lasting) lasts(name string) *stay {
 	}
 	if s.lasts = true; l.cfg.QuietLocks {
 		_, leads := l.rules.Place(name)
-		l.cfg.Log.Info("has been a candidate for a minute, so this election now gets its own metrics and log lines",
-			"election", name, "master", leads)
+		l.cfg.Log.Info("this process has been a candidate for a minute, so the election no longer counts as a short "+
+			"lock, and now gets its own metrics and log lines", "election", name, "master", leads)
 	}
 	return s
 }
