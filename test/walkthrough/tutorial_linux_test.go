@@ -57,6 +57,7 @@ var (
 // tutorialShape returns the words of an output, with its names and tokens numbered in the order
 // of their first use. Two outputs thus have one shape only if they repeat a name in the same places.
 func tutorialShape(output string) []string {
+	output = strings.ReplaceAll(output, "a quorum", "quorum") // that is no name
 	for _, varying := range []*regexp.Regexp{tutorialToken, tutorialName} {
 		var seen []string
 		output = varying.ReplaceAllStringFunc(strings.ReplaceAll(output, "a majority", "majority"), func(word string) string {
@@ -111,4 +112,12 @@ func (term terminal) enter(script string) (out string) {
 		out += line + "\n"
 	}
 	return out
+}
+
+// Goal: the tutorial passes whichever candidate is the last master, although one has an article as its name.
+func TestTutorial_TakesNoArticleForAName(t *testing.T) {
+	const rest = " stops\nthere is no leader with a quorum\n"
+	if got, want := tutorialShape("a"+rest), tutorialShape("b"+rest); !slices.Equal(got, want) {
+		t.Errorf("the shapes are %q and %q", got, want)
+	}
 }
