@@ -43,10 +43,12 @@ func (b *tab) choose(selector, text string) {
 	js[bool](b, found+`.click(), true`)
 }
 
-// address opens a link in the model, as typing it does.
+// address opens a link in the model, as typing it does. The browser ignores the link that it shows already, which
+// may be that of an earlier moment, since the page saves its address with a delay.
 func (b *tab) address(hash string) {
 	b.t.Helper()
-	js[bool](b, fmt.Sprintf(`window.was = veche.run, location.hash = %q, true`, hash))
+	js[bool](b, fmt.Sprintf(`window.was = veche.run, location.hash === %q && history.replaceState(null, "", "#"),
+		location.hash = %[1]q, true`, hash))
 	b.until(`veche.run !== was`, `location.hash`)
 	later[bool](b, pause)
 }
