@@ -143,6 +143,65 @@ func (b *tab) mustShowAllLogs(rows int) {
 		`(e => [e.start, e.scrollHeight, e.clientHeight])(`+logs+`)`)
 }
 
+// Goal: a server's menu offers only what can be done to it. Method: the preview of each item, for each kind of server.
+func TestFreePlay_MenuOffersWhatCanBeDone(t *testing.T) {
+	testenv.Parallel(t)
+	b, _ := openModel(t, "#s=free&seed=7")
+	b.size(1440, 900)
+	b.runFor(1000)
+	ids := js[[]int](b, `veche.run.state.servers.toSorted((a, b) => (b.role === "leader") - (a.role === "leader")).map(s => s.id)`)
+	leader, follower, paused, down, outside, unused := ids[0], ids[1], ids[2], ids[3], ids[5], ids[6]
+	for _, command := range []string{
+		fmt.Sprintf("pause S%d 800ms", paused), fmt.Sprint("crash S", down), fmt.Sprint("join S", outside),
+	} {
+		if why := js[string](b, fmt.Sprintf(`veche.run.act(%q)`, command)); why != "" {
+			t.Fatalf("%s: %s", command, why)
+		}
+	}
+	for _, server := range []int{leader, follower, paused, down, outside, unused} {
+		b.menuOf(server)
+		previews := js[[]string](b, `(async () => {
+			const aside = document.querySelector("#menu aside"), all = [];
+			for (const item of document.querySelectorAll("#menu button")) {
+				aside.replaceChildren();
+				item.dispatchEvent(new Event("focus"));
+				while (!aside.textContent) await new Promise(done => setTimeout(done, 20));
+				all.push(item.textContent + ": " + aside.textContent);
+			}
+			return all;
+		})()`)
+		if len(previews) == 0 {
+			t.Errorf("S%d has an empty menu", server)
+		}
+		for _, preview := range previews {
+			if strings.Contains(preview, "cannot be done") {
+				t.Errorf("S%d offers %s", server, preview)
+			}
+		}
+	}
+}
+
+// Goal: where no event lies ahead, the button for the next one says so, and only there. Method: all servers crash, and
+// the reader goes back before that, and forwards again.
+func TestFreePlay_ForwardSaysWhenNothingIsAhead(t *testing.T) {
+	testenv.Parallel(t)
+	b, _ := openModel(t, "#s=free&n=3&seed=7&a=0:start;500:slow-disk+S1+400ms;500:crash+S1;500:crash+S2;500:crash+S3&t=499")
+	b.until(`veche.run.state.now === 499`, `veche.run.state.now`)
+	js[bool](b, `(async () => {
+		await import("./built/model/more.js") // or else the sentence comes some clicks late;
+		const toast = document.getElementById("toast");
+		for (let k = 0; k < 200 && toast.hidden; k++) {
+			document.getElementById("forward").click();
+			await new Promise(done => setTimeout(done, 20));
+		}
+		return true;
+	})()`)
+	b.mustSay("#toast", "No further event")
+	if js[bool](b, `veche.run.state.servers.some(s => s.up)`) {
+		t.Error("it is said while a server runs")
+	}
+}
+
 // Goal: each refused change has its reason. Method: removals of the leader's followers, at each time after a heal.
 func TestFreePlay_RefusalHasAReason(t *testing.T) {
 	testenv.Parallel(t)

@@ -4,7 +4,7 @@ async (seed, steps) => {
   const $ = (id) => document.getElementById(id);
   const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
   const complaints = new Set(), used = [];
-  const complain = (what) => complaints.add(what + "; after " + used.slice(-4).join(" > "));
+  const complain = (what) => complaints.add(what + "; after " + used.slice(-4).join(" > ") + ", at " + veche.link());
   addEventListener("error", (e) => complain("script error: " + e.message));
   addEventListener("unhandledrejection", (e) => complain("script error: " + e.reason));
 
@@ -18,7 +18,7 @@ async (seed, steps) => {
     return [...all].filter((e) => e.checkVisibility({ visibilityProperty: true }) && !e.disabled && !e.matches(foreign + "," + inEffect));
   };
   const picture = () =>
-    [document.documentElement.outerHTML, location.hash, veche.run.state.now, veche.run.state.steps,
+    [document.documentElement.outerHTML, location.hash, veche.run.state.now, veche.run.state.steps, veche.run.heard,
       ...[...document.querySelectorAll("input, select")].map((e) => e.value + e.checked)].join();
   const use = (e) => {
     const box = e.getBoundingClientRect(), at = { bubbles: true, clientX: box.x + box.width / 2, clientY: box.y + box.height / 2 };

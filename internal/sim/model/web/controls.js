@@ -309,7 +309,10 @@ export function connect(m) {
   const forward = () =>
     m.go(() => {
       m.pause();
+      const place = () => [m.state.now, m.state.steps, m.run.heard].join(),
+        was = place();
       m.run.stepForward();
+      if (place() === was) m.warn("ui.forward.none", {}, 2500);
     });
   const back = () =>
     m.go(() => {

@@ -64,7 +64,7 @@ function ofServer(s, v, value) {
     item("power-cut", {}, "power-cut " + n),
     item("tear", {}, "tear " + n),
     item("pause", {}, "pause " + n + " 800ms"),
-    ...(v.role === "leader" ? [] : [item("timeout", {}, "timeout " + n)]),
+    ...(v.role === "leader" || v.paused ? [] : [item("timeout", {}, "timeout " + n)]),
     null,
     item("put", { value }, "put x " + value + " @" + n),
     item("get", {}, "get x @" + n),
