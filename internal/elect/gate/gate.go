@@ -36,7 +36,8 @@ func (g *Gate) Open(why string, sure bool) {
 		if sure {
 			g.log.Info("the deploy may go on", "since", why)
 		} else {
-			g.log.Warn("the deploy may go on, although this candidate cannot take a vote; if all voters are replaced so, the cluster ends with its stored values", "why", why)
+			g.log.Warn("the deploy may go on, although this candidate cannot become a voter; if the deploy replaces all "+
+				"voters like that, the cluster loses its stored values. Pause it, and remove the cause", "why", why)
 		}
 		close(g.opened)
 	})

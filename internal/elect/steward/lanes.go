@@ -42,8 +42,8 @@ func (s *stdio) offerLanes() {
 		}
 		if err != nil {
 			if s.ctx.Err() == nil {
-				s.cfg.Log.Info("if the application is killed together with its steward, the failover takes the TTL",
-					"err", err)
+				s.cfg.Log.Info("the connections that show a crash at once could not be set up, so if the application "+
+					"is killed together with its steward, the failover takes the TTL", "err", err)
 			}
 			return
 		}

@@ -51,8 +51,8 @@ func (g gatherer) zooKeeper(r *api.ZooKeeperReport) {
 	g.gauge("veche_zookeeper_bytes", "The part of etcd_mvcc_db_total_size_in_bytes that is ZooKeeper's tree, which is always in memory.", float64(r.Size))
 	g.gauge("veche_zookeeper_zxid", "Zxid of the newest write to ZooKeeper's tree.", float64(r.Zxid))
 	g.gauge("veche_zookeeper_sessions", "Sessions of ZooKeeper's clients in the whole cluster.", float64(r.Sessions))
-	g.gauge("veche_zookeeper_connections", "Connections of this member that hold such a session.", float64(r.Connections))
-	g.gauge("veche_zookeeper_watches", "Paths that those connections watch.", float64(r.Watches))
+	g.gauge("veche_zookeeper_connections", "Connections of ZooKeeper's clients to this member that hold a session.", float64(r.Connections))
+	g.gauge("veche_zookeeper_watches", "Paths that ZooKeeper's clients watch through this member.", float64(r.Watches))
 }
 
 // zooKeeperPort sends the metrics that ZooKeeper's own dashboards and alerts read. Their names have no prefix.
