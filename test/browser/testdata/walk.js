@@ -45,6 +45,9 @@ async (seed, steps) => {
       await sleep(random(300));
       if ($("play").getAttribute("aria-pressed") === "true" && !$("box").open) $("play").click();
     }
+    // A talk shows few controls, and only a key ends it.
+    if (document.documentElement.matches(".talk") && !random(6))
+      document.body.dispatchEvent(new KeyboardEvent("keydown", { code: "Escape", bubbles: true }));
     await sleep(30);
     $("toast").hidden = true;
     const all = controls(), e = all[random(all.length)];
