@@ -5,7 +5,12 @@ async (seed, steps) => {
   const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
   const complaints = new Set(), used = [];
   const complain = (what) => complaints.add(what + "; after " + used.slice(-4).join(" > ") + ", at " + veche.link());
-  addEventListener("error", (e) => complain("script error: " + e.message));
+  // A drawing may change a size while it adapts to one. The browser reports that as an error, and lets it adapt again in
+  // the next frame. That is only a fault if the size does not settle.
+  let resizes = 0;
+  addEventListener("error", (e) => {
+    if (!e.message.startsWith("ResizeObserver loop") || ++resizes > 5) complain("script error: " + e.message);
+  });
   addEventListener("unhandledrejection", (e) => complain("script error: " + e.reason));
 
   // These open a dialog of the browser, or leave the page. Full screen needs a real click, and has its own test.
