@@ -178,6 +178,11 @@ func TestFreePlay_MenuOffersWhatCanBeDone(t *testing.T) {
 				t.Errorf("S%d offers %s", server, preview)
 			}
 		}
+		// The simulator accepts a second pause, and ignores it.
+		offered := strings.Contains(strings.Join(previews, "\n"), "Pause it")
+		if want := server == leader || server == follower || server == outside; offered != want {
+			t.Errorf("S%d offers a pause: %v, want %v", server, offered, want)
+		}
 	}
 }
 
@@ -188,7 +193,7 @@ func TestFreePlay_ForwardSaysWhenNothingIsAhead(t *testing.T) {
 	b, _ := openModel(t, "#s=free&n=3&seed=7&a=0:start;500:slow-disk+S1+400ms;500:crash+S1;500:crash+S2;500:crash+S3&t=499")
 	b.until(`veche.run.state.now === 499`, `veche.run.state.now`)
 	js[bool](b, `(async () => {
-		await import("./built/model/more.js") // or else the sentence comes some clicks late;
+		await import("./built/model/more.js"); // or else the sentence comes some clicks late
 		const toast = document.getElementById("toast");
 		for (let k = 0; k < 200 && toast.hidden; k++) {
 			document.getElementById("forward").click();

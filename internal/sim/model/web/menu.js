@@ -63,7 +63,7 @@ function ofServer(s, v, value) {
     item("crash", {}, "crash " + n),
     item("power-cut", {}, "power-cut " + n),
     item("tear", {}, "tear " + n),
-    item("pause", {}, "pause " + n + " 800ms"),
+    ...(v.paused ? [] : [item("pause", {}, "pause " + n + " 800ms")]),
     ...(v.role === "leader" || v.paused ? [] : [item("timeout", {}, "timeout " + n)]),
     null,
     item("put", { value }, "put x " + value + " @" + n),
