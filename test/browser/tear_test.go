@@ -31,10 +31,12 @@ func TestTear_FromTheMenu(t *testing.T) {
 	if !js[bool](b, `veche.run.state.servers[3].up`) {
 		t.Error("S4 loses power before it writes")
 	}
+	b.mustSay("#events", "S4: the power will be cut")
 	js[bool](b, `veche.run.act("put t 1 @S1"), veche.run.seek(veche.run.state.now + 100), veche.frame(), true`)
 	if js[bool](b, `veche.run.state.servers[3].up`) {
 		t.Error("S4 has written and still runs")
 	}
+	b.mustSay("#events", "The power is cut, and S4 ")
 	js[bool](b, `veche.run.act("start S4"), veche.run.seek(veche.run.state.now + 200), veche.frame(), true`)
 	for _, want := range []string{"S4 has half of its last record on disk", "S4 cut off the torn end of its log"} {
 		if told := js[string](b, `veche.run.branch.happenings.filter((h) => h.what === "fault").map((h) => h.kind).join() + document.getElementById("events").textContent`); !strings.Contains(told, want) {
