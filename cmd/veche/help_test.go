@@ -64,7 +64,7 @@ func TestRun_WrongCallsAreCode2(t *testing.T) {
 	for _, args := range []string{
 		"nonsense", "serve --nonsense", "serve extra", "demo --nodes 0 --script", "demo --nodes 4 --script", "demo -o xml",
 		"bench failover --kills 0", "bench failover --nodes 1", "bench failover --leader gone", "bench failover --compare x",
-		"bench stable --minutes 0", "bench kv --keys 0", "bench kv --etcd /no/such",
+		"bench kv --keys 0", "bench kv --etcd /no/such",
 		"bench store --keys 0", "bench store --veche /no/such", "bench store --value-bytes 2MiB", "bench large --bytes 1", "bench large --rate 0",
 		"bench history --puts 1", "bench history --value-bytes 1",
 		"burn --for 0s",

@@ -15,9 +15,9 @@ func Command() *cobra.Command {
 		Use:   "bench",
 		Short: "Measure how a cluster of real processes behaves",
 	}
-	cmd.AddCommand(failoverCommand(), electionCommand(), stableCommand(),
-		snapshotCommand(), snapshotNodeCommand(),
-		kvCommand(), kvEchoCommand(), storeCommand(), historyCommand(), largeCommand(), zooKeeperCommand())
+	cmd.AddCommand(failoverCommand(), electionCommand(),
+		kvCommand(), kvEchoCommand(), embeddedCommand(),
+		storeCommand(), historyCommand(), largeCommand(), zooKeeperCommand())
 	return cmd
 }
 

@@ -56,7 +56,7 @@ func (d dataSet) fill(ctx context.Context, c *kvCluster, order []int, puts *putC
 		return stillRun(c.Cluster, c.Opts.Founders)
 	}, func(ctx context.Context) error {
 		return share(ctx, kvFillers, len(order), func(ctx context.Context, caller, i int) error {
-			for late := time.Now().Add(cluster.SettleMax); ; sleep.For(ctx, snapshotLookEvery) {
+			for late := time.Now().Add(cluster.SettleMax); ; sleep.For(ctx, lookEvery) {
 				err := puts.put(ctx, c.clients, caller, kvKey(order[i]), d.value(order[i]))
 				if err == nil {
 					done.Add(1)

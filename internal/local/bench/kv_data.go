@@ -117,7 +117,7 @@ func (c *kvCluster) restart(ctx context.Context, key, value []byte) (time.Durati
 		case ctx.Err() != nil:
 			return 0, usage{}, fmt.Errorf("%s did not serve after its restart: %w; its log: %s", c.Nodes[i].Name, err, c.Log(i))
 		}
-		sleep.For(ctx, snapshotLookEvery)
+		sleep.For(ctx, lookEvery)
 	}
 }
 

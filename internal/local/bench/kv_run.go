@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"os/exec"
 	"strings"
 	"sync"
@@ -211,43 +210,6 @@ func startKVEcho(ctx context.Context, program string) (*kvSubject, func(), error
 	return s, func() { clients.close(); stop() }, nil
 }
 
-// startKVEmbedded starts three servers that have the store and no clients but those in the
-// leader's own process.
-func startKVEmbedded(ctx context.Context, program string, progress io.Writer) (*kvSubject, func(), error) {
-	dir, err := os.MkdirTemp("", "veche-bench-kv-")
-	if err != nil {
-		return nil, nil, err
-	}
-	b := &snapshotBench{program: program, settings: snapshotNode{Dir: dir, SnapshotBytes: 64 << 20}, progress: progress}
-	stop := func() { b.stop(); os.RemoveAll(dir) }
-	b.settings.Members, err = freePlaces(3)
-	for k := range b.servers {
-		if err == nil {
-			err = b.launch(ctx, k)
-		}
-	}
-	var first snapshotAnswer
-	if err == nil {
-		first, err = b.servers[0].ask(ctx, snapshotQuestion{Op: "put"}) // waits for a leader
-	}
-	if err != nil {
-		stop()
-		return nil, nil, fmt.Errorf("start the embedded servers: %w", err)
-	}
-	leader := b.servers[first.Leader-1]
-	return &kvSubject{column: embedded, name: "embedded",
-		pids: func() (pids []int) {
-			for _, s := range b.servers {
-				pids = append(pids, s.cmd.Process.Pid)
-			}
-			return pids
-		},
-		put: func(ctx context.Context, _, from, count int) error {
-			_, err := leader.ask(ctx, snapshotQuestion{Op: "fill", From: from, Count: count, Bytes: len(kvValue)})
-			return err
-		}}, stop, nil
-}
-
 // kvClients are connections to one server.
 type kvClients []*grpc.ClientConn
 
@@ -356,7 +318,7 @@ func (c *kvCluster) findLeader(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return errors.New("no server leads")
 		}
-		sleep.For(ctx, snapshotLookEvery)
+		sleep.For(ctx, lookEvery)
 	}
 }
 

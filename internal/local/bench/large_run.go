@@ -159,7 +159,7 @@ func (r *largeRun) catchUp(ctx context.Context, c *kvCluster) error {
 		return err
 	}
 	told, goal := time.Now(), uint64(math.MaxUint64)
-	for ; ctx.Err() == nil; sleep.For(ctx, snapshotLookEvery) {
+	for ; ctx.Err() == nil; sleep.For(ctx, lookEvery) {
 		if err := stillRun(c.Cluster, len(c.Nodes)); err != nil {
 			return err
 		}

@@ -10,13 +10,6 @@ func (c *Cluster) MemoryLimiter() string {
 	return c.memoryGroup().Limiter()
 }
 
-// MemoryStarter returns the words that precede a command to limit its memory, as Options.Memory does.
-func (c *Cluster) MemoryStarter(limit int64) ([]string, error) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.memoryGroup().Starter(limit)
-}
-
 // memoryGroup returns the cluster's group, which it makes at the first call. The caller holds c.mu.
 func (c *Cluster) memoryGroup() cgroup.Group {
 	if c.group == nil {
