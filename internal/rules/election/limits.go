@@ -19,9 +19,6 @@ const BindVariable = "VECHE_BIND"
 // LossVariable is set in the environment of a steward whose application knows the lines vacant, lost and released.
 const LossVariable = "VECHE_LOSS"
 
-// ReasonsVariable is set in the environment of a steward whose application knows the line reasons.
-const ReasonsVariable = "VECHE_REASONS"
-
 // LastingVariable is set in the environment of a steward whose application wants no log of its locks. It may send
 // the lines lasting and retired.
 const LastingVariable = "VECHE_LASTING"
@@ -31,9 +28,6 @@ const LocksVariable = "VECHE_LOCKS"
 
 // EraseVariable is set in the environment of a steward whose application knows the line erases.
 const EraseVariable = "VECHE_ERASE"
-
-// CloseVariable is set in the environment of a steward whose application knows the line closable.
-const CloseVariable = "VECHE_CLOSE"
 
 // DeployVariable is set in the environment of a steward whose application knows the line deploy. Its value says
 // whether the deploy may go on already.
