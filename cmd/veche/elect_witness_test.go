@@ -31,7 +31,7 @@ func TestWitness_IsShown(t *testing.T) {
 		start := func(m *testbed.Member) {
 			k.AddPod(m, testbed.Pod{})
 			m.Env = []string{"VECHE_WITNESS=" + strings.TrimPrefix(k.Witness(), "--witness=")}
-			m.Elect("--ephemeral", "--data-dir="+m.Dir(), "--listen-peer="+m.PeerAddr(), "--listen-metrics="+metrics(m))
+			m.Elect("--data-dir="+m.Dir(), "--listen-peer="+m.PeerAddr(), "--listen-metrics="+metrics(m))
 		}
 		start(a)
 		bed.AwaitReady(a)

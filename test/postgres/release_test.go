@@ -59,20 +59,3 @@ func TestRelease_SharesTheTable(t *testing.T) {
 		}
 	}
 }
-
-// Goal: what is left of PostgreSQL as the witness has no effect: its table, its row's name, and that name in a lease.
-// Method: the table lacks columns, so a request that used it would fail.
-func TestRelease_LeavesAWitnessBehind(t *testing.T) {
-	g := newStoreTeam(t)
-	g.sql("create table veche_witness as select 'job' as name; grant all on veche_witness to app")
-	first, second := g.add("flag"), g.add("variable")
-	g.elect(first, "--witness-name=job")
-	master := g.masterAfter(term{})
-	second.Env = append(second.Env, "VECHE_WITNESS_NAME=\n")
-	g.elect(second)
-	g.awaitKeys(2)
-	g.sql("update veche set value = 'job' where kind = 'lease'")
-	g.awaitLeasesRenewed()
-	g.signalAll(first, syscall.SIGTERM)
-	g.masterAfter(master)
-}

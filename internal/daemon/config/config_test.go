@@ -99,7 +99,6 @@ func TestConfig_RefusesInOneSentence(t *testing.T) {
 		{"overlapping ports", "--name n1 --listen-http 127.0.0.1:2379", "", "are the same port"},
 		{"overlap with every address", "--name n1 --insecure-i-understand --listen-client :2380 --advertise-client 10.0.0.1:2380", "", "are the same port"},
 		{"overlap by another spelling", "--name n1 --listen-client localhost:2380", "", "are the same port"},
-		{"removed", "--name n1 --renewals-in-log", "", "take it out. Stop all members"},
 		{"no port", "--name n1 --listen-peer 127.0.0.1", "", "must have the form host:port"},
 		{"large port", "--name n1 --listen-peer 127.0.0.1:70000", "", `"70000" is not a port`},
 		{"beyond this machine", "--name n1 --listen-client 0.0.0.0:2379 --advertise-client 10.0.0.1:2379", "", "--insecure-i-understand"},

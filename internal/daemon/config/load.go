@@ -39,10 +39,11 @@ func (c *Config) Read(fs *pflag.FlagSet, args []string, lookup func(string) (str
 	return allProblems(l.problems...)
 }
 
-// Load is Read for flags that were set in fs already. It leaves Check to the caller.
-func (c *Config) Load(fs *pflag.FlagSet, lookup func(string) (string, bool)) error {
+// Load is Read for flags that were set in fs already. It leaves Check to the caller. It reads no variables, since
+// those are for a candidate's command, which may be a server itself.
+func (c *Config) Load(fs *pflag.FlagSet) error {
 	l := &loader{c: c, fs: fs}
-	l.load(nil, lookup)
+	l.load(nil, func(string) (string, bool) { return "", false })
 	return allProblems(l.problems...)
 }
 

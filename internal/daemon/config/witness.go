@@ -93,8 +93,3 @@ func (c *Config) checkByWitness() error {
 	}
 	return nil
 }
-
-// HowToReplace ends each message about a setting that was removed. Members that still have it are too old to run
-// beside this release.
-const HowToReplace = "Stop all members and candidates for that change, or pass through the release 6506bfc4. " +
-	"CHANGELOG.md has the steps"

@@ -51,7 +51,7 @@ func (m *Member) Elect(flags ...string) *Application {
 	} else {
 		app.in, out = m.execSteward(args)
 	}
-	m.app, m.ephemeral = app, slices.Contains(flags, "--ephemeral") || has("--witness=")
+	m.app, m.ephemeral = app, has("--witness=")
 	m.c.tasks.Go(func() { app.read(out, lines) })
 	app.Say("hello 1 0")
 	return app

@@ -79,7 +79,6 @@ type electCall struct {
 	listenMetrics                     string
 	keys                              cli.Keys
 	stdio, killOverdue, local         bool
-	ephemeral                         bool // see declareRemoved
 	deployed                          bool // an earlier steward of the application has let its deploy go on
 
 	witness  witnessFlags
@@ -119,7 +118,6 @@ func (e *electCall) declare() *cobra.Command {
 		"name=host:port,…: the machines that elect the master among themselves, including this one")
 	fs.BoolVar(&e.local, "local", false, "for development and tests: hold the elections in this process alone, which thus wins them all")
 	e.witness.declare(fs)
-	e.declareRemoved(fs)
 	fs.StringVar(&e.endpoints, "endpoints", "", "client addresses of the cluster's members, comma-separated")
 	e.declareTurns(fs)
 	cli.KeysFlag(fs, &e.keys)
@@ -245,9 +243,6 @@ func (e *electCall) run(cmd *cobra.Command, args []string) error {
 // check checks the whole command line.
 func (e *electCall) check(cmd *cobra.Command, args []string) error {
 	e.readListVariables()
-	if err := e.checkRemoved(cmd.Flags()); err != nil {
-		return err
-	}
 	err := cmp.Or(e.checkJob(cmd, args), e.checkTurns(cmd.Flags()), e.checkService(cmd.Flags()), e.checkMetrics())
 	e.fitPeriod(cmd.Flags())
 	return cmp.Or(err, e.CheckSettings())
@@ -453,7 +448,7 @@ func (e *electCall) checkVoter(fs *pflag.FlagSet) (err error) {
 	for name, value := range given {
 		err = errors.Join(err, e.settings.Set(name, value))
 	}
-	if err := cmp.Or(err, e.voter.Load(e.settings, e.removedVariable)); err != nil {
+	if err := cmp.Or(err, e.voter.Load(e.settings)); err != nil {
 		return err
 	}
 	e.voter.Found = e.peers != "" && !strings.Contains(strings.Trim(e.peers, ", "), ",")

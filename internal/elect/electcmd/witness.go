@@ -20,9 +20,6 @@ import (
 
 const witnessVariable = reach.WitnessVariable
 
-// witnessInVariable is the value of --witness on the command line of a second process, which all users can read.
-const witnessInVariable = "$" + witnessVariable
-
 // otherClusterFlags name a cluster in another way than by a witness.
 var otherClusterFlags = []string{"peers", "join", "endpoints", "local"}
 
@@ -61,8 +58,7 @@ func (e *electCall) otherCluster(fs *pflag.FlagSet) string {
 // findWitness returns the flag or the variable that names the witness, and its text. That is empty without a witness.
 func (e *electCall) findWitness(fs *pflag.FlagSet) (source, text string) {
 	store := fs.Changed("store") || e.getenv(pgstore.Variable) != ""
-	unnamed := !fs.Changed("witness") && e.otherCluster(fs) == "" && !store
-	if unnamed || e.witness.text == witnessInVariable {
+	if !fs.Changed("witness") && e.otherCluster(fs) == "" && !store {
 		return witnessVariable, e.getenv(witnessVariable)
 	}
 	return "--witness", e.witness.text
@@ -76,9 +72,6 @@ func (e *electCall) checkWitness(fs *pflag.FlagSet) error {
 	switch ttlMax := time.Duration(diskless.TTLMax) * time.Millisecond; {
 	case text == "" && fs.Changed("witness"):
 		return cli.Usagef("--witness is empty; %s", config.WitnessForms)
-	case fs.Changed("witness-name"):
-		return cli.Usagef("--witness-name needs PostgreSQL as the witness, which was removed, so take it out. %s",
-			config.HowToReplace)
 	case text == "" && fs.Changed("witness-timeout"):
 		return cli.Usagef("--witness-timeout needs --witness")
 	case text == "" && f.domain != "":

@@ -38,7 +38,7 @@ type request struct {
 
 // scope returns what candidates must have in common. Addresses are reused, so one that was dialed may belong to another application.
 func (n *Node) scope() string {
-	const form = "%v of the namespace %s in --peers and the --cluster-token %q" // 6506bfc4 compares the text
+	const form = "%v of the namespace %s in --peers and the --cluster-token %q" // releases compare this text
 	return fmt.Sprintf(form, n.cfg.Ephemeral.Witness, n.worker.api.Namespace, n.cfg.ClusterToken)
 }
 

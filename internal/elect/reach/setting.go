@@ -1,7 +1,6 @@
 package reach
 
 import (
-	"cmp"
 	"context"
 	"net"
 	"os"
@@ -56,8 +55,6 @@ func (s *Setting) Declare(fs *pflag.FlagSet) {
 	s.flags = fs
 	fs.StringVar(&s.witness, "witness", "", "in a pod, kubernetes:LEASE: ask the voters that this "+
 		"witness names, or those in --endpoints (default: "+WitnessVariable+")")
-	fs.String("witness-name", "", "") // so that CheckWitness can name what replaces a database as the witness
-	fs.Lookup("witness-name").Hidden = true
 	fs.StringVar(&s.peers, "peers", "", "ask these voters, as veche elect lists them")
 	fs.StringVar(&s.nodes, "nodes", "", "ask these Erlang nodes, as app@host,…")
 	fs.StringVar(&s.port, "port", "", "with --nodes: their setting port, as a number or as app@host=port,…")
@@ -75,7 +72,7 @@ func (s *Setting) Find(ctx context.Context, endpoints []string) (_ *Target, err 
 	if !NamesCluster(fs) && !fs.Changed("store") && os.Getenv(pgstore.Variable) == "" {
 		s.witness, source = os.Getenv(WitnessVariable), WitnessVariable
 	}
-	if err := cmp.Or(CheckPeers(s.peers), CheckWitness(source, s.witness), s.check()); err != nil {
+	if err := s.check(); err != nil {
 		return nil, err
 	}
 	t := &Target{Endpoints: endpoints, Derived: true, timeout: min(s.Timeout, askMax)}
@@ -104,9 +101,6 @@ func (s *Setting) check() error {
 	}
 	if given := s.given("port", "cookie", "cookie-file"); len(given) > 0 && !s.flags.Changed("nodes") {
 		return cli.Usagef("--%s needs --nodes", given[0])
-	}
-	if s.flags.Changed("witness-name") {
-		return cli.Usagef("--witness-name was removed from this command; --store needs no name")
 	}
 	return nil
 }

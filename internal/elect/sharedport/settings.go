@@ -34,7 +34,7 @@ func Settings(c *config.Config) (all []sharing.Setting) {
 		dir, _ := filepath.Abs(c.DataDir) // without a working directory, no voter starts
 		add(DirFlag, dir)
 	} else {
-		add("expect", "0") // candidates of 6506bfc4 compare these two
+		add("expect", "0") // the candidates of the last release compare these two
 		add("dns-delay", "0s")
 		add("witness-timeout", e.Witness.Timeout.String())
 	}

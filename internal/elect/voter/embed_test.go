@@ -34,7 +34,7 @@ func embeddedConfig(args ...string) (*config.Config, error) {
 	if err := fs.Parse(args); err != nil {
 		return nil, err
 	}
-	if err := c.Load(fs, func(string) (string, bool) { return "", false }); err != nil {
+	if err := c.Load(fs); err != nil {
 		return nil, err
 	}
 	return c, c.Check()

@@ -41,8 +41,8 @@ func explainObstacle(o roster.Obstacle, s *roster.Survey, replies []Reply, waite
 		return "the Lease object was reset, and a cluster runs in " + few(o.Pods) +
 			"; its leader must write that object again"
 	case o.Cause == roster.Live && !s.Roster.Timed():
-		return "a cluster with --peers kubernetes: runs in " + few(o.Pods) + ", and this release cannot join it; " +
-			"stop all its candidates, or move them to --witness with the release 6506bfc4 first"
+		return "a cluster whose Lease object has no timeout runs in " + few(o.Pods) +
+			", and this release cannot join it; stop all its candidates"
 	case o.Cause == roster.Live:
 		return "a cluster runs in " + few(o.Pods) + ", and this candidate has not reached its leader"
 	case o.Cause == roster.Foreign:
