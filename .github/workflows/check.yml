@@ -1,4 +1,5 @@
-# Runs the gate for each push and pull request, and the release check every night. It uses no secret.
+# Runs the gate for each push and pull request. Every night, one job runs the release check, and another one the long
+# tests with the race detector. It uses no secret.
 name: check
 
 on:
@@ -18,8 +19,12 @@ concurrency:
 
 jobs:
   check:
+    strategy:
+      fail-fast: false
+      matrix:
+        job: ${{ fromJSON((github.event_name == 'push' || github.event_name == 'pull_request') && '["gate"]' || '["release", "race"]') }}
     runs-on: ubuntu-24.04
-    timeout-minutes: ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && 60 || 360 }}
+    timeout-minutes: ${{ matrix.job == 'gate' && 60 || 360 }}
     # The stages need Debian 12 and root, and make namespaces and loop devices. Some need a process 1 that reaps orphans.
     container:
       image: golang:1.27-bookworm
@@ -47,14 +52,17 @@ jobs:
           init-shell: none
           post-cleanup: none
       - name: The gate
-        if: github.event_name == 'push' || github.event_name == 'pull_request'
+        if: matrix.job == 'gate'
         run: make ci
       - name: The release check
-        if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+        if: matrix.job == 'release'
         run: make ci STAGES=all
+      - name: The race detector
+        if: matrix.job == 'race'
+        run: make ci STAGES='race-long race-all'
       - uses: actions/upload-artifact@v7
         if: failure()
         with:
-          name: logs
+          name: logs-${{ matrix.job }}
           path: bin/ci/*.log
           overwrite: true

@@ -12,13 +12,13 @@ import (
 )
 
 // fakeTools stands in for .ci/tools.sh. Its make notes each call, and fails for the target $FAILING.
-// It runs $MEANWHILE during the stage race-all.
+// It runs $MEANWHILE during the stage system.
 const fakeTools = `
 gate_tools() { echo gate_tools >>"$CALLS"; }
 release_tools() { echo release_tools >>"$CALLS"; }
 make() {
 	echo "$*${PKG:-}" >>"$CALLS"
-	[ "$1" != race-all ] || sh -c "${MEANWHILE:-}"
+	[ "$1" != test-system ] || sh -c "${MEANWHILE:-}"
 	[ "$1" != "$FAILING" ]
 }
 go() { :; }
@@ -91,6 +91,8 @@ func TestCI_GateIsFixed(t *testing.T) {
 	c.place = c.with("PKG=./wal")
 	calls, _ := c.ci("nothing", "sizes")
 	equal(t, "the calls with PKG", strings.Join(calls, "; "), "gate_tools; release_tools; test-sizes")
+	calls, _ = newCICheckout(t).ci("nothing", "race-long race-all")
+	equal(t, "the nightly calls", strings.Join(calls, "; "), "gate_tools; race-all; race-long; release_tools")
 }
 
 // Goal: the release check repeats only what has not passed on the commit that is checked out.
@@ -98,8 +100,8 @@ func TestCI_ReleaseCheckResumes(t *testing.T) {
 	c := newCICheckout(t)
 	all, output := c.ci("test-faults", "all")
 	has(t, output, " 1 failed\nexit 1")
-	if !slices.Contains(all, "race-all") {
-		t.Errorf("the release check has made only %q", all)
+	if !slices.Contains(all, "test-system") || slices.Contains(all, "race-all") {
+		t.Errorf("the release check has made %q", all)
 	}
 	repeats := func(situation, want string) {
 		t.Helper()
@@ -130,7 +132,7 @@ func TestCI_ReleaseCheckNoticesAChange(t *testing.T) {
 			c.place = c.with("MEANWHILE=" + change)
 			_, output := c.ci("nothing", "all")
 			has(t, output, "The tree has changed during the run", "exit 1")
-			if _, err := os.Stat(filepath.Join(c.dir, "bin/ci/race-all.passed")); err == nil {
+			if _, err := os.Stat(filepath.Join(c.dir, "bin/ci/system.passed")); err == nil {
 				t.Error("the stage is recorded")
 			}
 		})
