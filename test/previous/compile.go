@@ -16,6 +16,7 @@ type test struct {
 	pkg, name    string
 	dir, program string // of its package
 	flags        []string
+	listed       []string // itself or its subtests, if they are expected to fail
 }
 
 var testFunc = regexp.MustCompile(`(?m)^func (Test\w+)\(\w+ \*testing\.T\)`)
@@ -37,7 +38,7 @@ func (s suite) compile(ctx context.Context, tree, pkg string) (tests []test, _ e
 			return nil, err
 		}
 		for _, m := range testFunc.FindAllSubmatch(source, -1) {
-			tests = append(tests, test{pkg, string(m[1]), dir, program, s.flags})
+			tests = append(tests, test{pkg: pkg, name: string(m[1]), dir: dir, program: program, flags: s.flags})
 		}
 	}
 	if len(tests) == 0 {

@@ -125,8 +125,15 @@ func (c *check) runPackage(ctx context.Context, s suite, tree, pkg string) error
 	})
 	c.complaints = append(c.complaints, strays(pkg, tests, c.listed)...)
 	tests = slices.DeleteFunc(tests, func(t test) bool { return !c.only.MatchString(t.name) })
+	for k, t := range tests {
+		for _, x := range c.listed {
+			if x.pkg == pkg && within(x.test, t.name) {
+				tests[k].listed = append(tests[k].listed, x.test)
+			}
+		}
+	}
 	ended := 0
-	runAll(ctx, tests, s.wide, c.limit, func(o outcome) {
+	runAll(ctx, tests, s.wide, limits{c.limit, min(c.limit, listedTime)}, func(o outcome) {
 		if ended++; ctx.Err() == nil {
 			fmt.Printf("%s: %d/%d %s %s (%.0f s)\n", s.name, ended, len(tests), c.note(o), o.name, o.took.Seconds())
 		}

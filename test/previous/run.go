@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"regexp"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 )
@@ -23,9 +24,15 @@ type outcome struct {
 // stacksTime is the time in which a test that has reached its limit prints its stacks. It is killed after that.
 const stacksTime = 10 * time.Second
 
+// listedTime is the time for a test that is expected to fail. It may wait for minutes for what no longer happens.
+const listedTime = 40 * time.Second
+
+// limits are the times after which a test counts as failed.
+type limits struct{ usual, listed time.Duration }
+
 // runAll runs tests, each within a limit, and reports their outcomes one at a time. A test that calls t.Parallel
 // shares the machine with others. Any other test ends before the next one begins.
-func runAll(ctx context.Context, tests []test, wide int, limit time.Duration, report func(outcome)) {
+func runAll(ctx context.Context, tests []test, wide int, limit limits, report func(outcome)) {
 	var running sync.WaitGroup
 	var reporting sync.Mutex
 	slots := make(chan struct{}, wide)
@@ -47,11 +54,36 @@ func runAll(ctx context.Context, tests []test, wide int, limit time.Duration, re
 	running.Wait()
 }
 
-// run runs a test in a process of its own. It calls parallel if the test says that it may run beside others.
-func (t test) run(ctx context.Context, limit time.Duration, parallel func()) outcome {
+// run runs a test. It calls parallel if the test says that it may run beside others. Each listed subtest runs apart,
+// so that its short limit ends no other.
+func (t test) run(ctx context.Context, limit limits, parallel func()) outcome {
+	if slices.Contains(t.listed, t.name) {
+		return t.runPart(ctx, limit.listed, parallel, "-test.run="+pattern(t.name))
+	}
+	o := t.runPart(ctx, limit.usual, parallel, "-test.run="+pattern(t.name), "-test.skip="+pattern(t.listed...))
+	for _, subtest := range t.listed {
+		part := t.runPart(ctx, limit.listed, parallel, "-test.run="+pattern(subtest))
+		if o.took, o.output = o.took+part.took, append(o.output, part.output...); len(part.failed) > 0 {
+			o.failed = append(o.failed, subtest)
+		}
+	}
+	return o
+}
+
+// pattern returns the pattern of go test that selects exactly some tests or subtests.
+func pattern(names ...string) string {
+	var each []string
+	for _, name := range names {
+		each = append(each, "^"+strings.ReplaceAll(regexp.QuoteMeta(name), "/", "$/^")+"$")
+	}
+	return strings.Join(each, "|")
+}
+
+// runPart runs what some flags select of a test, in a process of its own.
+func (t test) runPart(ctx context.Context, limit time.Duration, parallel func(), selection ...string) outcome {
 	ctx, cancel := context.WithTimeout(ctx, limit+stacksTime)
 	defer cancel()
-	args := []string{"-test.v", "-test.run=^" + t.name + "$", fmt.Sprint("-test.timeout=", limit)}
+	args := append(selection, "-test.v", fmt.Sprint("-test.timeout=", limit))
 	cmd := exec.CommandContext(ctx, t.program, append(args, t.flags...)...)
 	out := &watched{line: []byte("=== PAUSE " + t.name + "\n"), seen: parallel}
 	cmd.Dir, cmd.Stdout, cmd.Stderr = t.dir, out, out

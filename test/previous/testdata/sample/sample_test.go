@@ -14,6 +14,12 @@ func TestHangs(t *testing.T) {
 	time.Sleep(time.Hour)
 }
 
+func TestHangsInPart(t *testing.T) {
+	t.Parallel()
+	t.Run("waits (long)", func(*testing.T) { time.Sleep(time.Hour) })
+	t.Run("bad", func(t *testing.T) { t.Fail() })
+}
+
 func TestPanics(t *testing.T) {
 	t.Run("first", func(*testing.T) { panic("planted") })
 	t.Run("second", func(*testing.T) {})
