@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 
 	pb "go.etcd.io/etcd/api/v3/etcdserverpb"
@@ -141,8 +142,11 @@ func (r recorder) claim(c *testbed.Cluster, setting string) {
 		} else {
 			p.Exit()
 		}
+		c.Until("the claim of "+x.election+" has its state", func() bool {
+			_, claim := c.Veche("get", x.election+".claimed", setting)
+			return strings.Contains(claim, x.state)
+		})
 	}
-	mustKeepClaims(c, setting)
 }
 
 func (r recorder) dump(t *testing.T, db *pgserver.Server, name string) {

@@ -42,7 +42,7 @@ func TestTable_OpensWhole(t *testing.T) {
 			}
 			equal(t, "the output of a claimed period", c.ask("elect", "report", store, inAges, "--", "echo", "ran"), "")
 			if r.Has("6506bfc4") {
-				mustKeepClaims(c.Cluster, store)
+				mustKeepClaims(c.Cluster, r, store)
 			}
 			printed := c.ask("elect", "job", store, "--once", "--", "sh", "-c", "echo $VECHE_TOKEN")
 			if token, _ := strconv.ParseInt(strings.TrimSpace(printed), 10, 64); token <= largest {

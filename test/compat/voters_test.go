@@ -79,7 +79,7 @@ func TestOncePer_KeepsTheClaims(t *testing.T) {
 		t.Run(r.Commit, func(t *testing.T) {
 			s := storedSite(t, r.Commit+"/service-claims")
 			s.start("serve", s.a)
-			mustKeepClaims(s.Cluster, "--endpoints="+s.a.ClientAddr())
+			mustKeepClaims(s.Cluster, r, "--endpoints="+s.a.ClientAddr())
 		})
 	}
 }

@@ -36,8 +36,7 @@ var leftOut = []struct {
 		"TestReadme_", "TestSkip_", "TestGuards_HoldUnprivileged", "TestClocks_CountASuspend",
 	}},
 	{"it is about an earlier release", []string{
-		"TestRelease_", "TestReleased_", "TestErlang_MixedWithReleases", "TestErlang_NodesWithoutAnOrigin",
-		"TestPaused_InMixedCluster", "TestVoters_ShrinkAndGoBack",
+		"TestRelease_Shares", "TestReleased_", "TestErlang_MixedWithReleases", "TestErlang_SetRollsFromTheRelease",
 	}},
 }
 

@@ -3,23 +3,23 @@
 
 -export([record/0, open/0, start_link/1, init/1, handle_call/3, handle_cast/2]).
 
-%% @doc Stores first keys, added keys and a removed one.
+%% @doc Stores keys of several types, and removes one.
 record() ->
-    start(#{keys => fun() -> [removed, {region, 1}, <<"ü"/utf8>> | lists:seq(100, 139)] end}),
-    await(fun(Keys) -> Keys =/= [] end),
+    start(),
+    ok = veche:add_keys(tenants, [removed, {region, 1}, <<"ü"/utf8>> | lists:seq(100, 139)]),
     ok = veche:add_keys(tenants, [7, <<"7">>, "seven"]),
     ok = veche:remove_keys(tenants, [removed]),
     report().
 
 %% @doc Runs the keys that are stored.
 open() ->
-    start(#{}),
+    start(),
     report().
 
-start(Options) ->
+start() ->
     {ok, _} = application:ensure_all_started(veche),
     Child = fun(Key) -> #{id => Key, start => {?MODULE, start_link, [Key]}} end,
-    {ok, _} = supervisor:start_child(kernel_safe_sup, veche:child_spec(Options#{set => tenants, child => Child})).
+    {ok, _} = supervisor:start_child(kernel_safe_sup, veche:child_spec(#{set => tenants, child => Child})).
 
 %% Prints the answer of each key's singleton.
 report() ->
