@@ -26,11 +26,16 @@ func TestIndex_HasEveryPage(t *testing.T) {
 	}
 }
 
-// Goal: the manual describes today's product, and only the changelog names releases.
-func TestPages_OnlyTheChangelogNamesReleases(t *testing.T) {
+// isAboutUpgrades reports whether a page speaks of earlier releases, and so of what no longer exists.
+func isAboutUpgrades(p Page) bool {
+	return p.Path == "CHANGELOG.md" || p.Path == "docs/operate/upgrading.md"
+}
+
+// Goal: the manual describes today's product, and only the pages about upgrades name releases.
+func TestPages_OnlyUpgradesNameReleases(t *testing.T) {
 	for _, p := range Pages(t) {
 		for _, r := range releases.All {
-			if p.Path != "CHANGELOG.md" && strings.Contains(p.Text, r.Commit[:7]) {
+			if !isAboutUpgrades(p) && strings.Contains(p.Text, r.Commit[:7]) {
 				t.Errorf("%s names the release %s; move that to the changelog", p.Path, r.Commit)
 			}
 		}
