@@ -6,26 +6,34 @@ import (
 	"fmt"
 	"maps"
 	"strings"
+	"sync"
 	"testing"
+	"time"
 
+	"veche/internal/dev/pgserver"
 	"veche/internal/dev/testenv"
 	"veche/test/internal/releases"
 )
 
-// Goal: a set of 6506bfc4 is upgraded in a rolling deploy, in which an old node starts again, and goes back as
-// CHANGELOG.md says. No tenant runs twice, and no key or state is lost. The old nodes have the old program too.
+// Goal: a set rolls from the last release and back. No tenant runs twice, and no key or state is lost. The old nodes
+// have the old program too.
 func TestErlang_SetRollsFromTheRelease(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	oldProgram, err := releases.Last().Build(dir)
 	must(t, err)
 	today, old := compileProbe(t, erlangApp), compileProbe(t, dir+"/clients/erlang/veche")
-	t.Run("old program", func(t *testing.T) { // it has no fenced delete, and the package uses no other
+	t.Run("old program", func(t *testing.T) { // it takes the lines lock and erase only if a variable says so
 		n := newErlangProject(t).node("a", today, fmt.Sprintf("{local, true}, {program, %q}", oldProgram))
 		n.is(`veche_tenant:run(#{keys => fun() -> [1] end}), veche_tenant:count_all(1)`, "[1]")
-		n.is(`{ok, Term} = veche:term({tenants, 1}), ok = veche:put(Term, k, v),
-			{error, {Why, _}} = veche:delete(Term, k), {Why, veche:get(k) =:= {ok, <<"v">>}}`, "{refused,true}")
+		n.is(`{ok, Term} = veche:term({tenants, 1}), [veche:put(Term, k, v), veche:delete(Term, k), veche:get(k)]`,
+			"[ok,ok,{ok,undefined}]")
+		n.is(`sys:get_state(veche_logger), logger_std_h:filesync(default)`, "ok")
+		if log := strings.Join(n.unread, "\n"); strings.Contains(log, "refused") {
+			t.Errorf("the log is:\n%s", log)
+		}
 	})
+	t.Run("late first put", func(t *testing.T) { lateFirstPut(t, old, today) })
 	for kind, options := range map[string]string{
 		"store": "", "nodes": "", "store with keys": "keys => fun() -> Keys end",
 	} {
@@ -37,6 +45,40 @@ func TestErlang_SetRollsFromTheRelease(t *testing.T) {
 			d.roll(version{old, oldProgram}, version{today, testenv.Veche(t)})
 		})
 	}
+}
+
+// lateFirstPut has the put arrive late with which a node of c856d24b begins a list. That node holds the set's lock,
+// but no longer the shard. The put must not undo a key that today's node has added.
+func lateFirstPut(t *testing.T, old, today string) {
+	db := pgserver.For(t)
+	link, held, freed := pgserver.LinkTo(t, db.Addr()), make(chan struct{}), make(chan struct{})
+	hold, free := sync.OnceFunc(func() { close(held) }), sync.OnceFunc(func() { close(freed) })
+	defer free()
+	link.Tap(func(query string) {
+		if strings.Contains(query, "select 'value'") {
+			hold()
+			<-freed
+		}
+	})
+	setting := func(url string) string { return service{endpoint: url, sql: db.SQL}.erlangSetting() }
+	e := newSetNodes(t, today, setting(db.URL()))
+	a := e.node("a", old, setting(link.URL())+", {ttl, 300000}")
+	a.is(`Shelf = #{set => tenants, index => veche_place:index(7), term => lost},
+		Old = spawn(veche_shelf_upgrade, convert, [Shelf, none, none]), ok`, "ok")
+	select {
+	case <-held:
+	case <-time.After(hang):
+		t.Fatal("no put was held back")
+	}
+	b := e.run("b", "")
+	b.is(`Adder = spawn(veche, add_keys, [tenants, [7], infinity]), ok`, "ok")
+	b.until(`not is_process_alive(Adder) orelse length(element(2, veche:members("tenants.keys"))) =:= 2`)
+	free()
+	a.until(`not is_process_alive(Old)`)
+	b.until(`not is_process_alive(Adder)`)
+	b.is(`veche_tenant:stop(), veche_tenant:run(#{})`, "ok")
+	b.until(`element(1, veche:keys(tenants)) =:= ok`)
+	b.is(`veche:keys(tenants)`, "{ok,[7]}")
 }
 
 // A version is a compiled package and its program.
@@ -57,27 +99,13 @@ func (d setDeploy) roll(old, today version) {
 		d.nodes[name].is(`veche_tenant:count_all(100)`, fmt.Sprint([]int{count}))
 	}
 	countAt("a")
-	for _, step := range []struct {
-		name string
-		to   version
-	}{{"a", today}, {"b", today}, {"a", old}, {"a", today}, {"c", today}} {
-		d.replace(step.to, step.name)
-		countAt(step.name)
+	for _, v := range []version{today, old} {
+		for _, name := range []string{"a", "b", "c"} {
+			d.replace(v, name)
+			countAt(name)
+		}
+		d.nodes["b"].until(`veche:keys(tenants) =:= {ok, Keys}`)
 	}
-	d.nodes["b"].until(`veche:keys(tenants) =:= {ok, Keys}`)
-	d.nodes["b"].until(`length(maps:get(elections, veche:status())) =:= 32`)
-
-	d.replace(old, "a")
-	d.nodes["a"].printed("holds no keys of a set")
-	d.replace(old, "b")
-	d.replace(old, "c")
-	convert := testenv.CodeBlocks(d.t, "../../CHANGELOG.md", "erlang", 1)[0]
-	if d.options != "" {
-		convert = strings.Replace(convert, "(Stored,", "([],", 1) + ", {ok, veche:add_keys(tenants, Keys)}"
-	}
-	d.nodes["a"].is(convert, "{ok,ok}")
-	countAt("b")
-	d.nodes["c"].until(`veche:keys(tenants) =:= {ok, Keys}`)
 	d.mustNeverOverlap()
 }
 

@@ -18,7 +18,7 @@ import (
 func TestErlang_SetScenes(t *testing.T) {
 	t.Parallel()
 	ebin := compileProbe(t, erlangApp)
-	for _, scene := range strings.Fields("pool table again broken idle unknown once names") {
+	for _, scene := range strings.Fields("pool table again broken idle unknown once names forms") {
 		t.Run(scene, func(t *testing.T) {
 			newErlangProject(t).node("a", ebin, "{local, true}").is("veche_set_scenes:play("+scene+")", "ok")
 		})

@@ -1,7 +1,7 @@
 %% @doc Lets a test play the steward: bash relays the port to a socket of the test's process.
 %%
-%% The relay leaves out the lines for the alerts and the reason in done, which the transcripts check. It ends at the
-%% line close, unless the variable LINGER is set.
+%% The relay leaves out the lines for the alerts and the reason in done, which the transcripts check. It passes the
+%% line lock on only if the variable LOCKS is set, and ends at the line close unless LINGER is.
 -module(veche_fake).
 
 -export([start/0, listen/0, stop/0, start_application/0, accept/0, accept/1, send/1, next/0]).
@@ -25,7 +25,8 @@ listen() ->
     Script =
         "#!/usr/bin/env bash\nexec 3<>/dev/tcp/127.0.0.1/~b\n"
         "[ \"$LINGER\" ] || quit='/^close$/Q'\n"
-        "cat <&3 & sed -uE \"/^(lasting|retired) /d; s/^(done [^ ]+ [^ ]+) .*/\\1/; $quit\" <&0 >&3 &\n"
+        "[ \"$LOCKS\" ] || lock='|lock'\n"
+        "cat <&3 & sed -uE \"/^(lasting|retired$lock) /d; s/^(done [^ ]+ [^ ]+) .*/\\1/; $quit\" <&0 >&3 &\n"
         "wait -n\nkill $(jobs -p) 2>/dev/null\n",
     ok = file:write_file(Program, io_lib:format(Script, [Port])),
     ok = file:change_mode(Program, 8#700),

@@ -22,13 +22,12 @@ all_test_() ->
         fun locks_say_so/0
     ]).
 
-%% Goal: a lock and work that runs once get no alerts, and a singleton keeps its own. Method: a steward that offers the
-%% line lock. That of the other tests does not.
+%% Goal: a lock and work that runs once get no alerts, and a singleton keeps its own.
 locks_say_so() ->
     ok = application:stop(veche),
-    Starter = spawn(application, start, [veche]),
-    veche_fake:accept([[locks]]),
-    veche_sweep:await([Starter]),
+    true = os:putenv("LOCKS", "1"),
+    veche_fake:start_application(),
+    true = os:unsetenv("LOCKS"),
     Child = veche_trees:child(a, fun veche_trees:obey/0),
     Once = veche:child_spec(#{name => work, child => Child, once => true}),
     veche_trees:tree(0, [veche:child_spec(job, Child), Once]),

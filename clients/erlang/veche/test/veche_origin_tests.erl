@@ -41,7 +41,7 @@ callers_reach_their_own_application_test() ->
         ]
     ].
 
-%% Goal: a node that has not heard from its cluster yet reaches one of 6506bfc4 with the same setting.
+%% Goal: a node that has not heard from its cluster yet reaches one of the last release with the same setting.
 checksums_stay_test() ->
     [
         ?assertMatch(#{places := [Place]}, origin({[Setting], #{}}))

@@ -1,7 +1,7 @@
 %% @doc Scenes with one set on one node, which test/clients plays with a real steward. Each returns `ok'.
 -module(veche_set_scenes).
 
--export([play/1, pool/0, table/0, again/0, broken/0, idle/0, unknown/0, once/0, names/0]).
+-export([play/1, pool/0, table/0, again/0, broken/0, idle/0, unknown/0, once/0, names/0, forms/0]).
 -export([log/2, start_link/2, init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
 -include("veche_test.hrl").
@@ -183,6 +183,28 @@ names() ->
     ?assertEqual({{error, deposed}, {ok, <<"v">>}}, {veche:delete(Term, k), veche:get(k)}),
     ?assertEqual(none, receive {veche, One, Event} -> Event after 0 -> none end),
     ?assertEqual({error, not_started}, veche:add_keys(misspelt, [1])).
+
+%% Goal: the older forms of a stored list are converted, and no key starts while its own election has a master.
+%% Method: the scene stores each form for one shard, and holds the elections of their keys.
+-spec forms() -> ok.
+forms() ->
+    [[One, Removed | _], [Moving | _]] = [[K || K <- lists:seq(1, 1000), veche_place:index(K) =:= N] || N <- [1, 2]],
+    Lists = [
+        {"tenants.keys.1", {1, #{One => {1, present}, Removed => {2, removed}}}},
+        {"tenants.keys.2", {moving, #{Moving => {1, present}}}}
+    ],
+    [{ok, ok} = veche:trans(old, fun(T) -> veche:put(T, Key, term_to_binary(Form)) end, ?HANG) || {Key, Form} <- Lists],
+    Scene = self(),
+    Hold = fun() -> Scene ! {holding, self()}, receive go -> ok end end,
+    Holders = [spawn_link(veche, trans, [{tenants, Key}, Hold, ?HANG]) || Key <- [One, Moving]],
+    [?await({holding, Holder}) || Holder <- Holders],
+    run(#{}, #{}, fun(_, _) -> ok end),
+    ?await(#{event := set_waiting}),
+    until(fun() -> veche_tenant:shards(tenants) =:= 30 end),
+    ?assertEqual([], veche_tenant:running()),
+    [Holder ! go || Holder <- Holders],
+    runs(lists:sort([One, Moving])),
+    ?assertEqual([{ok, term_to_binary({2, [K]})} || K <- [One, Moving]], [veche:get(Key) || {Key, _} <- Lists]).
 
 %% Runs the set with children that call `Work' when they start and stop.
 run(Options, Spec, Work) ->
