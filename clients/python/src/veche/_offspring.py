@@ -61,7 +61,6 @@ class Sweeper:
     """A process that kills the offspring at the death of this one, in place of a steward that has failed.
 
     A thread of the package kills them too, but the kernel's timer waits for no thread.
-    The program of 6506bfc4 has no such sweeper, and exits at once.
     """
 
     def __init__(self, program: str) -> None:

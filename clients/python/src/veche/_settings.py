@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 
 from ._errors import Refused
 
@@ -104,23 +104,6 @@ def flags_in(args: Sequence[str]) -> dict[str, str | bool]:
         else:
             flags[flag] = value if equals else following
     return flags
-
-
-def refuse_unknown(settings: Collection[str]) -> None:
-    """Raise if there is any such setting. For one that was removed, name what replaces it."""
-    for name in settings:
-        if name in ("ephemeral", "expect", "dns_delay"):
-            raise Refused(
-                f"{name} was removed, so take it out. Use store with PostgreSQL, witness on Kubernetes, "
-                "or fixed addresses in peers. CHANGELOG.md has the steps, and says when all candidates must "
-                "stop first"
-            )
-        if name == "witness_name":
-            raise Refused(
-                "witness_name was removed. Take it out once no candidate has PostgreSQL as its witness; "
-                "CHANGELOG.md has the steps of that move to the store"
-            )
-        raise TypeError(f"Steward has no setting {name!r}")
 
 
 def switch(name: str, value: object) -> bool:
