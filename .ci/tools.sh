@@ -50,6 +50,7 @@ release_tools() {
   imports 'tooz, fixtures, testtools' || missing+=(python3-tooz python3-fixtures python3-testtools)
   imports 'setuptools, pip, ensurepip, wheel' || missing+=(python3-{pip,venv,setuptools,wheel})
   imports 'fastapi, uvicorn' || missing+=(python3-fastapi python3-uvicorn)
+  imports 'joblib, uvloop' || missing+=(python3-joblib python3-uvloop)
   imports 'pytest' || missing+=(python3-pytest)
   imports 'psycopg2' || missing+=(python3-psycopg2)
   imports 'gunicorn, gevent' && command -v gunicorn >/dev/null || missing+=(gunicorn python3-gevent)

@@ -63,11 +63,17 @@ func TestPython_OffspringDiesWithTheMaster(t *testing.T) {
 	}
 }
 
-// Goal: multiprocessing's resource tracker outlives a killed master, and removes its shared memory.
+// Goal: the resource trackers of multiprocessing and joblib outlive a killed master, and remove its shared memory.
 func TestPython_ACrashLeaksNoSharedMemory(t *testing.T) {
 	t.Parallel()
 	s := startService(t)
-	cmd := exec.Command(python, "testdata/offspring.py", "share", s.endpoint)
+	for _, library := range []string{"multiprocessing", "joblib"} {
+		t.Run(library, func(t *testing.T) { s.crashWithSharedMemory(t, library) })
+	}
+}
+
+func (s service) crashWithSharedMemory(t *testing.T, library string) {
+	cmd := exec.Command(python, "testdata/offspring.py", "share", library, s.endpoint)
 	cmd.Env = slices.Concat(os.Environ(), offspringEnv(t), []string{"VECHE_PROGRAM=" + s.program})
 	master := child.Start(t, cmd)
 	segment, tracker := "/dev/shm/"+master.Out.Await(), 0

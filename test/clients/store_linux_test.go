@@ -47,7 +47,7 @@ func TestStore_Go(t *testing.T) {
 func TestStore_Python(t *testing.T) {
 	t.Parallel()
 	p := newProjectOn(t, startStore(t))
-	for _, name := range []string{"steward", "locks", "local", "fork", "popen", "jobs", "gevent"} {
+	for _, name := range []string{"steward", "locks", "local", "fork", "popen", "jobs", "threads", "gevent"} {
 		t.Run(name, func(t *testing.T) {
 			p.run(t, `ENDPOINT="$2" PEER="$3" CLIENT="$4" timeout 5m python3 "$1"`,
 				absolute(t, pythonPackage+"/tests/test_"+name+".py"), p.endpoint, testenv.FreeAddr(t), testenv.FreeAddr(t))

@@ -5,8 +5,10 @@ A line on its input says what the job does once it is told to end: "leave", or "
 
 import ctypes
 import multiprocessing
+import os
 import subprocess
 import sys
+import tempfile
 import time
 from multiprocessing import shared_memory
 
@@ -58,9 +60,23 @@ def lead() -> None:
         sys.stdin.read()
 
 
+def segment_of_multiprocessing() -> str:
+    return shared_memory.SharedMemory(create=True, size=1).name
+
+
+def segment_of_joblib() -> str:
+    """Make a folder as joblib does for its arrays, which needs no numpy."""
+    from joblib.externals.loky.backend import resource_tracker
+
+    folder = tempfile.mkdtemp(dir="/dev/shm")
+    resource_tracker.register(folder, "folder")
+    return os.path.basename(folder)
+
+
 def share() -> None:
+    segment = {"multiprocessing": segment_of_multiprocessing, "joblib": segment_of_joblib}[sys.argv[2]]
     with veche.Steward(endpoints=sys.argv[-1], ttl=4) as steward, steward.lead("job"):
-        print(shared_memory.SharedMemory(create=True, size=1).name, flush=True)
+        print(segment(), flush=True)
         sys.stdin.read()
 
 

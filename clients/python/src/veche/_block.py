@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import functools
+import inspect
 import threading
 import weakref
 from collections.abc import Callable
@@ -32,15 +33,28 @@ class Block:
         return method and weakref.ref(method, callback)
 
 
+async def _keeping(bound: Callable[..., Any], *arguments: object) -> object:
+    """Keep a lookup of __aexit__ until its coroutine has ended.
+
+    After a block without an exception, the interpreter drops the lookup before that coroutine begins.
+    """
+    try:
+        return await bound(*arguments)
+    finally:
+        del bound  # a traceback may keep this frame
+
+
 class _Exit:
     def __init__(self, method: Callable[..., object]) -> None:
-        self._method = method
+        self._method, self._awaited = method, inspect.iscoroutinefunction(method)
 
     def __get__(self, block: Block | None, owner: type | None = None) -> Callable[..., object]:
         if block is None:
             return self._method
         bound = functools.partial(self._method, block)  # unlike a function, no traceback refers to it
         block._exits[threading.get_ident()] = weakref.ref(bound)
+        if self._awaited:
+            return functools.partial(_keeping, bound)
         return bound
 
     def __call__(self, *arguments: object) -> object:

@@ -16,6 +16,8 @@ from . import _stderr
 
 # The limits that hold the mark and the one that it has replaced, and the highest bit of such a mark.
 _RLIMIT_LOCKS, _RLIMIT_RTTIME, _BASE = 10, 15, 1 << 61
+# The packages that start a resource tracker. joblib has a copy of loky.
+_TRACKING = ("multiprocessing", "loky.backend", "joblib.externals.loky.backend")
 
 
 def _mark() -> int:
@@ -35,18 +37,20 @@ def kill() -> None:
 
 
 def mark_helpers() -> None:
-    """Correct the marks of the two processes that multiprocessing starts once, and keeps for good.
+    """Correct the marks of the processes that multiprocessing and joblib start once, and keep for good.
 
-    The fork server needs the present mark, since it hands its own to the workers. The resource tracker
+    The fork server needs the present mark, since it hands its own to the workers. A resource tracker
     needs none, since it only cleans up after a crash. Without the private attributes, nothing is corrected.
     """
     server = getattr(sys.modules.get("multiprocessing.forkserver"), "_forkserver", None)
-    tracker = getattr(sys.modules.get("multiprocessing.resource_tracker"), "_resource_tracker", None)
-    if (server or tracker) and _mark():
+    modules = (sys.modules.get(package + ".resource_tracker") for package in _TRACKING)
+    trackers = [getattr(module, "_resource_tracker", None) for module in modules]
+    if (server or any(trackers)) and _mark():
         own = {limit: resource.getrlimit(limit) for limit in (_RLIMIT_LOCKS, _RLIMIT_RTTIME)}
         hard = own[_RLIMIT_LOCKS][1]
         _set_limits(getattr(server, "_forkserver_pid", None), own)
-        _set_limits(getattr(tracker, "_pid", None), {_RLIMIT_LOCKS: (hard, hard)})
+        for tracker in trackers:
+            _set_limits(getattr(tracker, "_pid", None), {_RLIMIT_LOCKS: (hard, hard)})
 
 
 def _set_limits(child: int | None, limits: dict[int, tuple[int, int]]) -> None:

@@ -62,6 +62,9 @@ class Supervisor:
         state, thread = self.state, threading.get_ident()
 
         def begin() -> bool:
+            if timeout is not None:  # the rest is for the steward's end
+                patience = max(timeout / 2, timeout - _exit.CLOSE_LINGER)
+                state.lingering_ends = min(state.lingering_ends, _overdue.now() + patience)
             state.close()
             return any(entry.leads and entry.thread == thread for entry in state.all_entries())
 
