@@ -66,7 +66,39 @@ func TestTokens_RiseAfterARenaming(t *testing.T) {
 	})
 }
 
+// Goal: voters that return from a store pass its tokens, without waiting for a TTL or for a voter that is cut off.
+// A rolling deploy raises nothing. Method: the store's last token is the date.
+func TestTokens_RiseAfterARestartOfAll(t *testing.T) {
+	onTeam(t, func(t *team) {
+		t.found("abc")
+		for _, names := range []string{"abc", "ab"} {
+			t.stop("abc")
+			t.Pass(time.Minute)
+			t.masters.last.token = time.Now().UnixMicro() - 1
+			if names == "ab" {
+				t.node('c').Lose(t.nodes(names)...)
+			}
+			t.launch(names, "abc")
+			if t.masters.awaitTerm(); t.masters.lastToken() > time.Now().UnixMicro() {
+				t.Error("the tokens are ahead of the date, so several voters have raised them")
+			}
+			for _, m := range t.nodes(names) {
+				if strings.Contains(m.Log(), "waits until those terms have ended") {
+					t.Errorf("%s has waited for a TTL", m)
+				}
+			}
+		}
+		t.Heal()
+		before := t.masters.lastToken()
+		t.deploy("cabc", "abc")
+		if t.masters.awaitWrite(); t.masters.lastToken() == before || t.masters.lastToken() > before+1000 {
+			t.Errorf("a rolling deploy has added %d to the token", t.masters.lastToken()-before)
+		}
+	})
+}
+
 // Goal: if the only voter that knows larger tokens comes late, the master and all candidates queue again.
+// Method: the first two are no quorum of their list, so that their restart raises nothing.
 func TestTokens_OlderCandidatesQueueAgain(t *testing.T) {
 	testenv.Long(t)
 	onTeam(t, func(t *team) {
@@ -78,14 +110,14 @@ func TestTokens_OlderCandidatesQueueAgain(t *testing.T) {
 		largest := t.masters.lastToken()
 		t.masters = t.newMasters("revived")
 		t.swap("ab")
-		t.launch("ab", "abc")
+		t.launch("ab", "abcd")
 		if t.masters.awaitTerm(); t.masters.lastToken() > largest {
 			t.Fatal("the token has not fallen")
 		}
-		t.launch("c", "abc")
+		t.launch("c", "abcd")
 		t.node('c').MustLog("tokens than this one")
 		t.kill("c") // it then knows only from the files that it has set aside
-		t.launch("c", "abc")
+		t.launch("c", "abcd")
 		t.Until("the token is larger again", func() bool { return t.masters.lastToken() > largest })
 	})
 }

@@ -26,5 +26,7 @@ const (
 	planWarnAfter = 5 * time.Minute        // a deploy has usually reached the next node by then
 	mergedAfter   = 30 * time.Second       // for a list without a voter; a hasty move has usually gone on by then
 	raiseMax      = 5 * time.Second        // for a raise of the tokens; another voter takes over after twice that
+	raiseTries    = 3                      // to the date; a store that refuses so often would keep refusing
+	datesAskMax   = 100 * time.Millisecond // for the dates beyond a quorum, which only outvote a clock that is behind
 	floorStep     = 100_000                // revisions between two writes of the floor: a tenth of a second of the date
 )

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"veche/host"
+	"veche/internal/daemon/datadir"
 	"veche/internal/daemon/server"
 	"veche/internal/rules/founding/voterlist"
 	"veche/internal/service"
@@ -23,7 +24,7 @@ import (
 //	search.go   looks for a cluster while there is no leader
 //	rejoin.go   joins that cluster as a new member
 //	list.go     changes the members while there is one
-//	tokens.go   keeps the tokens from falling
+//	tokens*.go  keep the tokens from falling
 //	advice.go   has the advice for a time without a leader
 //	reasons.go  describes what a change of the members waits for
 
@@ -46,6 +47,7 @@ type listedMember struct {
 	met      chan struct{} // has a value after another node has connected
 	foreign  chan string   // has the address of a member of another cluster that has dialed it
 	surveyed chan struct{} // closed after the first questions to the others
+	outlived atomic.Bool   // a node has answered that has not just started
 	raising  atomic.Bool   // the tokens have to be raised
 	revived  atomic.Bool   // they were raised, and older candidates have to queue again
 	warning  atomic.Value  // the latest fixedText
@@ -186,6 +188,9 @@ func (m *member) listReport() *api.ListReport {
 	}
 	if p := m.listed.plan.Load(); p != nil && m.Host.Brief().Leader != 0 {
 		r.Change = c.planText(p)
+	}
+	if m.isUnopened() {
+		r.Began = int64(datadir.DateOf(c.listed.began))
 	}
 	r.Highest, r.Unready = int64(highest), cmp.Or(m.Obstacle(), m.unready())
 	return r

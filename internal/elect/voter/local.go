@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/test/bufconn"
@@ -12,6 +13,8 @@ import (
 	"veche/internal/daemon/cli"
 	"veche/internal/daemon/datadir"
 	"veche/internal/daemon/server"
+	"veche/internal/rules/founding/successor"
+	"veche/internal/state/store"
 	"veche/raft"
 	"veche/wal"
 )
@@ -49,6 +52,9 @@ func StartLocal() (*Local, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := l.open(self, &alone); err != nil {
+		return nil, errors.Join(err, l.host.Stop(context.Background()))
+	}
 	l.server, err = server.New(server.Config{
 		Node: server.FromHost(l.host), Self: self, Name: name, Client: port, Compaction: server.Compaction{Revisions: localRevisions},
 		ElectionMin: raft.DefaultElectionMin, ElectionMax: raft.DefaultElectionMax, Heartbeat: raft.DefaultHeartbeat,
@@ -61,6 +67,20 @@ func StartLocal() (*Local, error) {
 	}
 	go func() { _ = l.server.Serve() }() // a listener in memory does not fail
 	return l, nil
+}
+
+// open raises the revision to the date, so that tokens do not fall when the process starts again.
+func (l *Local) open(self raft.NodeID, config *raft.Configuration) error {
+	claimed, err := l.host.Propose(context.Background(), successor.Claim(self, "", config))
+	if err != nil {
+		return err
+	}
+	for _, command := range successor.Opening(self, &claimed.Value.(*store.Result).Txn, datadir.DateOf(time.Now())) {
+		if _, err := l.host.Propose(context.Background(), command); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Done returns a channel that is closed when the member has stopped.

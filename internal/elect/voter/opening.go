@@ -79,7 +79,7 @@ func (n *node) open(ctx context.Context) {
 			return
 		}
 	}
-	if close(n.dated); n.listed && !n.passKnownTokens(ctx) {
+	if close(n.dated); n.listed && !n.passTokens(ctx) {
 		return
 	}
 	close(n.opened)

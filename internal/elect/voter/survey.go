@@ -80,6 +80,9 @@ func (m *member) askNode(ctx context.Context, addr string) *voterlist.Node {
 	if r.List != nil && n.Token == server.TokenID(m.cfg.ClusterToken) && m.isUnopened() {
 		m.cfg.listed.tokens.note(store.Revision(r.List.Highest), true)
 	}
+	if n.Began == 0 {
+		m.listed.outlived.Store(true)
+	}
 	return &n
 }
 
@@ -93,7 +96,7 @@ func nodeOf(addr string, r *api.StatusReport) voterlist.Node {
 	}
 	if l := r.List; l != nil {
 		n.Kind, n.List, n.Token = voterlist.Listed, l.Names, uint64(l.Token)
-		n.Keys, n.Highest, n.TTL = l.Keys, l.Highest, voterlist.Millis(l.TTLMS)
+		n.Keys, n.Highest, n.TTL, n.Began = l.Keys, l.Highest, voterlist.Millis(l.TTLMS), l.Began
 	}
 	for _, x := range r.Members {
 		voted := r.Changing != nil && slices.ContainsFunc(r.Changing.Old, func(o api.Named) bool { return o.ID == x.ID })

@@ -136,6 +136,7 @@ type ListReport struct {
 	Keys    bool     `json:"keys"`              // it may hold keys without a lease
 	TTLMS   int64    `json:"ttl_ms"`            // the longest that it knows
 	Highest int64    `json:"highest"`           // the largest fencing token that it knows
+	Began   int64    `json:"began,omitempty"`   // when it started, in microseconds since 1970; 0 once it takes writes
 }
 
 // LimitReport is a limit of the store, in bytes.

@@ -6,6 +6,7 @@
 //	raise.go     its revisions, which are the tokens, begin above all that were given out
 //	opening.go   so do those of a cluster that voters of veche elect have founded
 //	revival.go   and those of one that a rollback has brought back
+//	restart.go   and those of one whose voters have all been down
 //
 // It must never put a revision ahead of the date unless the clock is known to be wrong, since the
 // next cluster may know nothing but the date.
