@@ -1,0 +1,275 @@
+package stopping
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+)
+
+const sec, ms = second, second / 1000
+
+// A program is a process, and how it behaves.
+type program struct {
+	Process
+	ends    Time // when it exits; 0 for never
+	drain   Time // how long after its signal it exits; -1 for never
+	awaits  bool // it does not exit before its children
+	signals int
+}
+
+// parse reads a tree. Each word is a process, with a dot for each ancestor, and the first one is the command.
+// After its name and a colon come letters: it has a handler, is a shell, ignores the signal, has a group of its own, is
+// a daemon, waits for its children, takes 2 s to end after its signal, or never ends by it. @N is its end by itself.
+func parse(tree string) (all []*program) {
+	var above []*program
+	for i, word := range strings.Fields(tree) {
+		depth := strings.Count(word, ".")
+		word, end, _ := strings.Cut(word[depth:], "@")
+		name, letters, _ := strings.Cut(word, ":")
+		has := func(letter string) bool { return strings.Contains(letters, letter) }
+		p := &program{awaits: has("w"), Process: Process{
+			PID: i + 1, Name: name, Group: 1, Command: i == 0, Handles: has("h"), Shell: has("s"), Ignores: has("i"),
+		}}
+		if depth > 0 {
+			p.Parent, p.Group, p.Daemon = above[depth-1].PID, above[depth-1].Group, above[depth-1].Daemon
+		}
+		if p.Daemon = p.Daemon || has("d"); has("g") || has("d") {
+			p.Group = p.PID
+		}
+		if has("2") {
+			p.drain = 2 * sec
+		} else if has("n") || has("i") {
+			p.drain = -1
+		}
+		seconds, _ := strconv.Atoi(end) // 0 without one
+		p.ends = Time(seconds) * sec
+		above, all = append(above[:depth], p), append(all, p)
+	}
+	return all
+}
+
+// A scene is a term whose events begin at 1 s.
+type scene struct {
+	Settings
+	tree       string
+	asks       []Time
+	interrupts []Time
+	limit      Limit
+}
+
+// play returns what happens within a minute, such as "1s: a b; 9s: kill". A plain SIGTERM has a star.
+// check sees each signal, and the kill as a nil program.
+func (x scene) play(check func(now Time, to *program, alive []*program)) (string, *Stop) {
+	x.Whom = cmp.Or(x.Whom, Auto)
+	s, alive, story, next := New(x.Settings), parse(x.tree), []string{}, Time(0)
+	for now := sec; now <= 60*sec; now += 50 * ms {
+		alive = survivors(alive, now)
+		var look Look
+		for _, p := range alive {
+			look = append(look, p.Process)
+		}
+		var d Decision
+		var signals []Signal
+		switch {
+		case slices.Contains(x.asks, now):
+			signals, next = s.Ask(now, look), now
+		case slices.Contains(x.interrupts, now):
+			s.Interrupt(now, look)
+			next = now
+		case next == 0 && (look.ended() || x.limit != Limit{}):
+			next = now
+		}
+		if next != 0 && now >= next {
+			d = s.Step(now, look, x.limit)
+			next = d.Next
+		}
+		var names []string
+		for _, sig := range append(signals, d.Signals...) {
+			p := alive[slices.IndexFunc(alive, func(p *program) bool { return p.ID == sig.To })]
+			if p.signals++; p.drain >= 0 {
+				p.ends = min(cmp.Or(p.ends, 3600*sec), now+p.drain)
+			}
+			check(now, p, alive)
+			names = append(names, p.Name+map[bool]string{true: "*"}[sig.Plain])
+		}
+		killed := d.Kill || now == x.limit.Kill
+		if killed {
+			check(now, nil, alive)
+			names = append(names, map[bool]string{true: "kill", false: "end"}[len(alive) > 0])
+		}
+		if len(names) > 0 {
+			story = append(story, fmt.Sprintf("%v: %s", time.Duration(now-now%(sec/2)), strings.Join(names, " ")))
+		}
+		if killed {
+			break
+		}
+	}
+	return strings.Join(story, "; "), s
+}
+
+// survivors removes the programs that have ended, and makes orphans of their children.
+func survivors(all []*program, now Time) []*program {
+	for _, p := range slices.Backward(slices.Clone(all)) {
+		isChild := func(q *program) bool { return q.Parent == p.PID }
+		if p.ends == 0 || now < p.ends || p.awaits && slices.ContainsFunc(all, isChild) {
+			continue
+		}
+		for _, q := range all {
+			if isChild(q) {
+				q.Parent = 0
+			}
+		}
+		all = slices.DeleteFunc(all, func(q *program) bool { return q == p })
+	}
+	return all
+}
+
+func (x scene) mustGive(t *testing.T, name, want string) *Stop {
+	t.Helper()
+	got, s := x.play(func(Time, *program, []*program) {})
+	if got != want {
+		t.Errorf("%s:\n got %s\nwant %s", name, got, want)
+	}
+	return s
+}
+
+// Goal: at a planned stop, each process gets the signal from the one that can best tell when.
+func TestAsk_TellsInOrder(t *testing.T) {
+	for name, c := range map[string]struct {
+		whom       Whom
+		tree, want string
+	}{
+		"a pool":                  {Auto, "pool:h2 .worker", "1s: pool; 3s: worker; 3s: end"},
+		"the trap of a task":      {Auto, "queue:h2 .task:hs@3 ..step@3", "1s: queue; 3s: end"},
+		"the orphan of a task":    {Auto, "pool:h2 upload", "1s: pool; 3s: upload; 3s: end"},
+		"no handler":              {Auto, "flock .worker:h2 ..step@3", "1s: flock worker; 3s: end"},
+		"a script with a trap":    {Auto, "sh:hsw .worker:h2 ..step@3", "1s: sh worker; 3s: end"},
+		"the orphan of a script":  {Auto, "sh:hs2 helper", "1s: sh helper; 3s: end"},
+		"another group":           {Auto, "sh:hsw .timeout:hg2 ..worker@3", "1s: sh timeout; 3s: end"},
+		"a sigwait":               {Auto, "tini:2 .worker:g@3", "1s: tini; 3s: end"},
+		"a wrapper that ends":     {Auto, "flock .timeout:hg2", "1s: flock; 1s: timeout; 3s: end"},
+		"one below a script":      {Auto, "sh:hsw .npm:h ..worker .tee:i@5", "1s: sh npm tee*; 1s: worker; 5s: end"},
+		"a tunnel":                {Auto, "sh:s .worker:h2 .ssh:d", "1s: sh worker; 3s: ssh*; 3s: end"},
+		"a daemon's workers":      {Auto, "sh:s master:hd2 .worker@3", "1s: sh; 1s: master*; 3s: end"},
+		"those that do not end":   {Auto, "sh:s .a:hn ..b:n .ssh:dn", "1s: sh a; 9s: b; 9.5s: ssh*; 10s: kill"},
+		"a relay hangs":           {Auto, "sudo:hw .sh:hsw ..worker", "1s: sudo"},
+		"unless all are told":     {All, "sudo:hw .sh:hsw ..worker ssh:d", "1s: sudo sh worker; 1s: ssh*; 1s: end"},
+		"a script that forwards":  {Command, "sh:hs2 .worker@3", "1s: sh; 3s: end"},
+		"and what it has left":    {Command, "sh:hs2 .helper", "1s: sh; 3s: helper; 3s: end"},
+		"a sleep that ignores it": {Auto, "worker:h2 .sleep:i", "1s: worker; 3s: sleep* kill"},
+	} {
+		twice := []Time{sec, 3 * sec / 2}
+		scene{Whom: c.whom, Timeout: DefaultTimeout, tree: c.tree, asks: twice}.mustGive(t, name, c.want)
+	}
+}
+
+// Goal: a run waits for all that it leaves behind, and is cut if it has to stop any of that but a daemon.
+func TestStep_EndsARun(t *testing.T) {
+	at := func(seconds ...Time) []Time { return seconds }
+	for name, c := range map[string]struct {
+		scene
+		want, cut string
+	}{
+		"nothing":            {scene{tree: "sh@1"}, "1s: end", ""},
+		"a reader":           {scene{tree: "sh@1 .xz@8"}, "8s: end", ""},
+		"a slow one":         {scene{tree: "sh@1 .timeout:hg ..xz"}, "9s: timeout xz; 9s: end", "timeout[2] xz[3]"},
+		"a deaf one":         {scene{tree: "sh@1 .xz:i"}, "9s: xz*; 10s: kill", "xz[2]"},
+		"a daemon":           {scene{tree: "sh@1 agent:d"}, "9s: agent*; 9s: end", ""},
+		"a tunnel":           {scene{tree: "sh@1 .scp:n ssh:d"}, "9s: scp; 9.5s: ssh*; 10s: kill", "scp[2]"},
+		"a killed loop":      {scene{tree: "sh@1 sleep"}, "1s: sleep* kill", ""},
+		"and a log":          {scene{tree: "sh@1 sleep tee@2"}, "1s: sleep*; 2s: end", ""},
+		"a loop":             {scene{tree: "sh@1 .loop:s ..sleep"}, "9s: loop sleep; 9s: end", "loop[2] sleep[3]"},
+		"a late SIGTERM":     {scene{tree: "sh@1 .xz@8", asks: at(2 * sec)}, "8s: end", ""},
+		"a stopped run":      {scene{tree: "job:h2 .xz", asks: at(sec)}, "1s: job; 3s: xz; 3s: end", "xz[2]"},
+		"Ctrl-C":             {scene{tree: "sh@1 .tail", interrupts: at(2 * sec)}, "2s: tail; 2s: end", "tail[2]"},
+		"one before the end": {scene{tree: "sh@2 .job:h@4 .tail:i", interrupts: at(sec)}, "2s: tail*; 11s: kill", "tail[3]"},
+	} {
+		c.Timeout, c.Run = DefaultTimeout, true
+		if got := c.mustGive(t, name, c.want).Cut().String(); got != c.cut {
+			t.Errorf("%s: the cut is %q, want %q", name, got, c.cut)
+		}
+	}
+	if s := (scene{Run: true, tree: "sh@1 .tail"}).mustGive(t, "no timeout", "1s: tail; 1s: end"); s.Cut() != nil {
+		t.Errorf("without a timeout, the cut is %v", s.Cut())
+	}
+}
+
+// Goal: the next master does not wait for what a crashed service has left.
+func TestStep_KillsAfterACrash(t *testing.T) {
+	scene{Timeout: DefaultTimeout, tree: "server@1 .worker agent:d"}.mustGive(t, "a crash", "1s: kill")
+}
+
+// Goal: a second Ctrl-C ends the wait, but the copy of the first one that a wrapper has forwarded does not.
+func TestInterrupt_HurriesUnlessItIsACopy(t *testing.T) {
+	for again, want := range map[Time]string{5 * sec / 2: "6s: end", 3 * sec: "3s: worker; 3s: end"} {
+		both := []Time{2*sec - 100*ms, again}
+		scene{Timeout: DefaultTimeout, tree: "npm@2 .worker:h@6", interrupts: both}.mustGive(t, want, want)
+	}
+}
+
+// Goal: before the kill at the end of a term, all get the signal, whatever the settings say.
+func TestStep_MakesTheLastCalls(t *testing.T) {
+	const tree = "pool:hn .worker:n .other:gn ssh:dn"
+	lost := scene{Whom: Command, Timeout: 3600 * sec, tree: tree, limit: Limit{sec, 3 * sec}}
+	lost.mustGive(t, "a lost term", "1s: pool worker other; 2s: ssh*; 3s: kill")
+	yield := scene{Timeout: 3600 * sec, tree: tree, asks: []Time{sec}, limit: Limit{28 * sec, 30 * sec}}
+	if !yield.mustGive(t, "a yield", "1s: pool; 28s: worker other; 29s: ssh*; 30s: kill").Late() {
+		t.Error("the workers do not count as late")
+	}
+	run := scene{Run: true, Timeout: 3600 * sec, tree: "sh@1 agent:dn", limit: Limit{2 * sec, 4 * sec}}
+	if !run.mustGive(t, "a run", "3s: agent*; 4s: kill").Settled() {
+		t.Error("a run that has left only a daemon is not settled")
+	}
+}
+
+// Goal: the rules hold for any tree, settings and events.
+func TestStop_KeepsItsRules(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		seconds := rapid.Map(rapid.IntRange(1, 20), func(n int) Time { return Time(n) * sec })
+		x := scene{
+			Whom: rapid.SampledFrom([]Whom{Auto, Command, All}).Draw(t, "whom"), Run: rapid.Bool().Draw(t, "run"),
+			Timeout: seconds.Draw(t, "timeout") - sec, asks: rapid.SliceOfN(seconds, 0, 2).Draw(t, "asks"),
+			interrupts: rapid.SliceOfN(seconds, 0, 2).Draw(t, "interrupts"),
+		}
+		if rapid.Bool().Draw(t, "lost") {
+			x.limit.Call = seconds.Draw(t, "call")
+			x.limit.Kill = x.limit.Call + 2*sec
+		}
+		end := seconds.Draw(t, "end")
+		x.tree = fmt.Sprintf("p:%s@%d", rapid.StringMatching("h?s?[2n]?").Draw(t, "command"), end/sec)
+		for depth, n := 0, rapid.IntRange(0, 6).Draw(t, "processes"); n > 0; n-- {
+			depth = rapid.IntRange(0, depth+1).Draw(t, "depth")
+			x.tree += " " + strings.Repeat(".", depth) + rapid.StringMatching("p:[hi]?s?[gd]?w?[2n]?(@[1-9])?").Draw(t, "p")
+		}
+		over, stoppedLate := false, false
+		story, s := x.play(func(now Time, to *program, alive []*program) {
+			runs := slices.ContainsFunc(alive, func(p *program) bool { return p.Command })
+			untold := func(p *program) bool { return p.signals == 0 }
+			works := func(p *program) bool { return !p.Daemon }
+			switch over = to == nil; {
+			case over && now > end+x.Timeout+KillDelay+pauseMax:
+				t.Fatalf("the kill is at %v", now)
+			case over:
+				stoppedLate = stoppedLate || slices.ContainsFunc(alive, works) && now != x.limit.Kill
+				if crash := !x.Run && now <= end+pauseMax && !runs; !crash && slices.ContainsFunc(alive, untold) {
+					t.Fatalf("a process is killed without a signal at %v", now)
+				}
+			case to.signals > 1:
+				t.Fatalf("%d gets a second signal at %v", to.PID, now)
+			case to.Daemon && slices.ContainsFunc(alive, func(p *program) bool { return works(p) && untold(p) }):
+				t.Fatalf("the daemon %d does not come last at %v", to.PID, now)
+			default:
+				stoppedLate = stoppedLate || !runs && works(to) && !to.Ignores
+			}
+		})
+		if !over || x.Run && x.Timeout > 0 && stoppedLate && s.Cut() == nil {
+			t.Fatalf("%q gives %q, and the cut %v", x.tree, story, s.Cut())
+		}
+	})
+}

@@ -1,0 +1,67 @@
+package stopping
+
+// Whom says who gets the signal together with a process.
+type Whom string
+
+// The values of --stop-whom. A daemon never gets the signal together with its parent.
+const (
+	Auto    Whom = "auto"    // the children to which it cannot pass the signal on
+	Command Whom = "command" // none
+	All     Whom = "all"     // all descendants
+)
+
+// A Signal tells a process to end.
+type Signal struct {
+	To ID
+	// Plain asks for SIGTERM in place of the user's choice. That is not meant for a daemon, and programs behind &
+	// ignore SIGINT and SIGQUIT.
+	Plain bool
+}
+
+// notice is what a process has got so far.
+type notice int
+
+const (
+	nothing     notice = iota
+	interrupted        // by SIGINT or SIGQUIT, as a member of the command's group
+	told
+)
+
+// tell returns the signals for the untold processes that first picks, and for those that get it together with them.
+// Parents come first, so that a script does not go on to its next line. An orphan counts as a child of the command.
+func (s *Stop) tell(look Look, whom Whom, first func(Process) bool) (signals []Signal) {
+	picked := map[int]Process{}
+	for _, p := range look {
+		parent, follows := picked[p.Parent]
+		follows = follows && parent.Daemon == p.Daemon && (whom == All || whom == Auto && !parent.answersFor(p))
+		if p.Dying || s.got[p.ID] == told || !follows && !first(p) {
+			continue
+		}
+		if picked[p.PID] = p; p.Command {
+			picked[0] = p
+		}
+		s.got[p.ID] = told
+		signals = append(signals, Signal{p.ID, p.Daemon || p.Ignores || p.idle()})
+		if s.ended && p.partOfRun() && !p.Ignores {
+			s.noteCut(p)
+		}
+	}
+	s.noteHeirs(look)
+	return signals
+}
+
+// noteHeirs notes the children of those that were told. Each gets the signal once it is an orphan.
+func (s *Stop) noteHeirs(look Look) {
+	toldParents := map[int]bool{}
+	for _, p := range look {
+		if toldParents[p.PID] = s.got[p.ID] == told; toldParents[p.Parent] && !p.Daemon {
+			s.heirs[p.ID] = true
+		}
+	}
+}
+
+// Untold returns the processes for which a command that does not end may be waiting. A daemon that has detached
+// itself is none of them.
+func (s *Stop) Untold(look Look) Look {
+	return look.where(func(p Process) bool { return s.got[p.ID] != told && (!p.Daemon || p.Parent != 0) })
+}
