@@ -45,6 +45,7 @@ certificates in --tls.
 
 The command gets VECHE_ELECTION and the fencing token VECHE_TOKEN. If its term is lost, it gets
 SIGTERM, and after --grace SIGKILL, before another one can start. Signals are forwarded to it.
+What it leaves behind after a stop or a run has --stop-timeout to end.
 
 Exit codes, besides the command's own, or 128 + its signal:
   2    a setting is wrong
@@ -120,6 +121,7 @@ func (e *electCall) declare() *cobra.Command {
 	e.witness.declare(fs)
 	fs.StringVar(&e.endpoints, "endpoints", "", "client addresses of the cluster's members, comma-separated")
 	e.declareTurns(fs)
+	e.declareStop(fs)
 	cli.KeysFlag(fs, &e.keys)
 	fs.DurationVar(&e.TTL, "ttl", steward.DefaultTTL,
 		"the failover time after the master's machine fails; at least 500ms, "+
@@ -243,8 +245,9 @@ func (e *electCall) run(cmd *cobra.Command, args []string) error {
 // check checks the whole command line.
 func (e *electCall) check(cmd *cobra.Command, args []string) error {
 	e.readListVariables()
-	err := cmp.Or(e.checkJob(cmd, args), e.checkTurns(cmd.Flags()), e.checkService(cmd.Flags()), e.checkMetrics())
-	e.fitPeriod(cmd.Flags())
+	fs := cmd.Flags()
+	err := cmp.Or(e.checkJob(cmd, args), e.checkTurns(fs), e.checkStop(fs), e.checkService(fs), e.checkMetrics())
+	e.fitPeriod(fs)
 	return cmp.Or(err, e.CheckSettings())
 }
 

@@ -3,6 +3,7 @@ package electcmd
 import (
 	"os"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -58,6 +59,24 @@ func TestCheck_ChoosesTheTTL(t *testing.T) {
 	} {
 		if e, err := checked(t, flags); err != nil || e.TTL != want || e.command.CrashPause != 0 {
 			t.Errorf("%s: the TTL is %v, and the pause %v: %v", flags, e.TTL, e.command.CrashPause, err)
+		}
+	}
+}
+
+// Goal: the flags of a stop take what Docker's take, and name what is wrong with any other value.
+func TestCheck_ReadsHowToStop(t *testing.T) {
+	for _, name := range []string{"QUIT", "SIGQUIT", "quit", "3"} {
+		if e, err := checked(t, "--local --stop-signal="+name); err != nil || e.command.StopSignal != syscall.SIGQUIT {
+			t.Errorf("%s gives %v: %v", name, e.command.StopSignal, err)
+		}
+	}
+	for flags, want := range map[string]string{
+		"--stop-signal=KILL": "one of TERM, INT", "--stop-signal=0": `is "0"`, "--stop-signal=": "one of TERM",
+		"--stop-timeout=-1s": "from 0s to 24h", "--stop-timeout=25h": "from 0s to 24h",
+		"--stop-whom=main": "auto, command or all",
+	} {
+		if _, err := checked(t, "--local "+flags); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: %v, want a refusal that names %s", flags, err, want)
 		}
 	}
 }
