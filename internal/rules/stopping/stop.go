@@ -12,8 +12,8 @@ type Settings struct {
 // A Stop is how far the processes of one term have come with their end. Its times are readings of one clock.
 type Stop struct {
 	Settings
-	got   map[ID]notice
-	heirs map[ID]bool
+	got       map[ID]notice
+	guardians map[ID]ID
 
 	stopped bool // the command was told to end
 	asked   bool // it was told that, was interrupted, or has lost its term
@@ -30,7 +30,7 @@ type Stop struct {
 }
 
 // New returns the Stop of a command that runs.
-func New(s Settings) *Stop { return &Stop{Settings: s, got: map[ID]notice{}, heirs: map[ID]bool{}} }
+func New(s Settings) *Stop { return &Stop{Settings: s, got: map[ID]notice{}, guardians: map[ID]ID{}} }
 
 // A Limit is the kill at the end of a term. The zero Limit is none.
 type Limit struct {
@@ -96,7 +96,7 @@ func (s *Stop) Step(now Time, look Look, limit Limit) (d Decision) {
 		}
 		limit = Limit{min(limit.Call, own.Call), min(limit.Kill, own.Kill)}
 	}
-	d.Signals = s.tell(look, s.Whom, s.inTurn)
+	d.Signals = s.tell(look, s.Whom, func(p Process) bool { return s.inTurn(p, look) })
 	if limit != (Limit{}) {
 		signals, next := s.lastCalls(now, look, limit)
 		d.Signals, d.Next = append(d.Signals, signals...), min(d.Next, next)
@@ -123,12 +123,12 @@ func (s *Stop) runOut(look Look) (outlasting Look) {
 }
 
 // inTurn reports whether the time has come to tell a process that nothing has told with its parent.
-func (s *Stop) inTurn(p Process) bool {
+func (s *Stop) inTurn(p Process, look Look) bool {
 	switch {
 	case p.Parent != 0 || p.Command || s.got[p.ID] != nothing:
 		return false
 	case !s.ended:
-		return s.heirs[p.ID]
+		return !p.Daemon && s.abandoned(p, look)
 	case p.idle(): // it may keep a pipe open, whose reader would wait for it
 		return true
 	}

@@ -1,5 +1,7 @@
 package stopping
 
+import "slices"
+
 // Whom says who gets the signal together with a process.
 type Whom string
 
@@ -46,18 +48,27 @@ func (s *Stop) tell(look Look, whom Whom, first func(Process) bool) (signals []S
 			s.noteCut(p)
 		}
 	}
-	s.noteHeirs(look)
+	s.noteGuardians(look)
 	return signals
 }
 
-// noteHeirs notes the children of those that were told. Each gets the signal once it is an orphan.
-func (s *Stop) noteHeirs(look Look) {
-	toldParents := map[int]bool{}
+// noteGuardians notes for each process the nearest one above it that was told.
+func (s *Stop) noteGuardians(look Look) {
+	nearest := map[int]ID{}
 	for _, p := range look {
-		if toldParents[p.PID] = s.got[p.ID] == told; toldParents[p.Parent] && !p.Daemon {
-			s.heirs[p.ID] = true
+		if above, ok := nearest[p.Parent]; ok {
+			s.guardians[p.ID], nearest[p.PID] = above, above
+		}
+		if s.got[p.ID] == told {
+			nearest[p.PID] = p.ID
 		}
 	}
+}
+
+// abandoned reports whether it was up to a process to stop p, and that process has ended.
+func (s *Stop) abandoned(p Process, look Look) bool {
+	guardian, ok := s.guardians[p.ID]
+	return ok && !slices.ContainsFunc(look, func(q Process) bool { return q.ID == guardian })
 }
 
 // Untold returns the processes for which a command that does not end may be waiting. A daemon that has detached
