@@ -67,6 +67,14 @@ release_tools() {
     missing+=(python3-{kazoo,pytest,mock,eventlet,objgraph,pure-sasl})
   command -v qemu-aarch64 >/dev/null || missing+=(qemu-user) # registers nothing with binfmt_misc
   for program in gh buildah skopeo; do command -v $program >/dev/null || missing+=($program); done # a release
+  # The wrappers, shells and helpers that a command may have.
+  for program in tini dumb-init catatonit busybox zsh sudo socat pigz nginx gpg-agent; do
+    PATH=$PATH:/usr/sbin command -v $program >/dev/null || missing+=($program)
+  done
+  command -v runsv >/dev/null || missing+=(runit) # without a service
+  command -v ts >/dev/null || missing+=(moreutils)
+  command -v xz >/dev/null || missing+=(xz-utils)
+  command -v ssh-agent >/dev/null || missing+=(openssh-client)
   command -v curl >/dev/null || missing+=(curl)
   command -v openssl >/dev/null || missing+=(openssl)
   from_debian "${missing[@]}"
