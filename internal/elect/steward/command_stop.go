@@ -16,7 +16,8 @@ import (
 type shutdown struct {
 	stop     *stopping.Stop
 	limit    stopping.Limit // of a term that gives way or is lost, while its lease lasts
-	looks    int            // how often tend has run
+	looks    int            // how many were planned
+	lookTime election.Time  // what the last look has taken
 	complete bool           // the run was over when its term was lost
 }
 
@@ -36,6 +37,7 @@ func (c *command) newShutdown() shutdown {
 
 // look returns the processes of the command, with what each does at a signal.
 func (c *command) look(sig syscall.Signal) (look stopping.Look) {
+	began := c.now()
 	for _, d := range c.gate.Descendants() {
 		look = append(look, stopping.Process{
 			PID: d.PID, Born: election.Time(d.Born), Name: d.Name, Parent: d.Parent, Group: d.Group,
@@ -43,11 +45,15 @@ func (c *command) look(sig syscall.Signal) (look stopping.Look) {
 			Handles: d.Handles(sig), Ignores: d.Ignores(sig),
 		})
 	}
+	c.lookTime = c.now() - began
 	return look
 }
 
 func (c *command) send(signals []stopping.Signal) {
 	for _, s := range signals {
+		if c.holdsUpKill(0) {
+			return
+		}
 		sig := c.StopSignal
 		if s.Plain {
 			sig = syscall.SIGTERM
@@ -61,11 +67,12 @@ func (c *command) askToEnd() {
 	if c.killed {
 		return
 	}
-	signals, token := c.stop.Ask(c.now(), c.look(c.StopSignal)), c.token
+	look, token := c.look(c.StopSignal), c.token
+	signals := c.stop.Ask(c.now(), look)
 	if c.send(signals); len(signals) > 0 {
 		c.after(slowStop, func() { c.warnOfSlowEnd(token) })
 	}
-	c.tend()
+	c.step(look)
 }
 
 // warnOfSlowEnd warns if the command may be waiting for processes that have not got its signal.
@@ -100,36 +107,59 @@ func (c *command) endWithin(d, notice time.Duration) {
 	c.killBy(kill, c.token)
 }
 
+// termLimit returns when the term's end has the command killed, if it does.
+func (c *command) termLimit() stopping.Limit {
+	if !c.lost {
+		return stopping.Limit{}
+	}
+	lease := c.rules.KillAt()
+	return stopping.Limit{Call: min(c.limit.Call, lease-election.Time(c.cfg.Grace)), Kill: min(c.limit.Kill, lease)}
+}
+
+// holdsUpKill reports whether work of some length would delay the kill at the term's end. With thousands of processes,
+// a look or a round of signals can.
+func (c *command) holdsUpKill(work election.Time) bool {
+	return c.lost && c.now()+work >= c.termLimit().Kill
+}
+
 // tend looks at the processes of a command that ends, and does what the rules say. It goes on with that by itself,
 // and reports whether any remain.
 func (c *command) tend() bool {
-	if c.killed {
+	switch {
+	case c.killed:
 		return false
+	case c.holdsUpKill(c.lookTime):
+		c.tendAt(c.now() + c.lookTime) // the lease may yet be renewed
+		return true
 	}
-	limit := c.limit
-	if lease := c.rules.KillAt(); c.lost {
-		limit = stopping.Limit{Call: min(limit.Call, lease-election.Time(c.cfg.Grace)), Kill: min(limit.Kill, lease)}
-	}
-	if c.gate.Ended() {
-		c.excused = election.Never // a health check may ask for the command
-	}
-	d := c.stop.Step(c.now(), c.look(c.StopSignal), limit)
-	if c.send(d.Signals); d.Kill {
-		c.kill()
-	}
-	if len(d.Outlasting) > 0 {
-		c.warnOfOutlasting(d)
-	}
-	if c.looks++; d.Kill {
-		return false
-	}
+	return c.step(c.look(c.StopSignal))
+}
+
+// tendAt replaces the time of the next look.
+func (c *command) tendAt(at election.Time) {
+	c.looks++
 	token, this := c.token, c.looks
-	c.after(time.Duration(d.Next-c.now()), func() {
+	c.after(time.Duration(at-c.now()), func() {
 		if c.token == token && c.looks == this {
 			c.tend()
 		}
 	})
-	return true
+}
+
+func (c *command) step(look stopping.Look) bool {
+	if c.gate.Ended() {
+		c.excused = election.Never // a health check may ask for the command
+	}
+	d := c.stop.Step(c.now(), look, c.termLimit())
+	if c.send(d.Signals); d.Kill {
+		c.kill()
+	} else {
+		c.tendAt(min(max(d.Next, c.now()+lookShare*c.lookTime), d.Due))
+	}
+	if len(d.Outlasting) > 0 {
+		c.warnOfOutlasting(d)
+	}
+	return !d.Kill
 }
 
 func (c *command) warnOfOutlasting(d stopping.Decision) {

@@ -1,6 +1,10 @@
 package stopping
 
-import "slices"
+import (
+	"slices"
+
+	"veche/internal/rules/election"
+)
 
 // Settings are the user's choices.
 type Settings struct {
@@ -43,7 +47,8 @@ type Decision struct {
 	// Outlasting are the processes that the command has left, if they have run out of time just now.
 	Outlasting Look
 	Kill       bool // all processes, and release the term
-	Next       Time // when to look again, unless Kill is set
+	// Next is when to look again, unless Kill is set. The caller may put that off until Due.
+	Next, Due Time
 }
 
 // Ask tells the command to end. It does so only once, since many programs abort their shutdown at a second signal.
@@ -87,7 +92,6 @@ func (s *Stop) Step(now Time, look Look, limit Limit) (d Decision) {
 	if s.ended && now >= s.until {
 		d.Outlasting = s.runOut(look)
 	}
-	d.Next = now + min(max((now-s.since)/pauseShare, pauseMin), pauseMax)
 	if s.ended {
 		own := Limit{s.until, s.until + KillDelay}
 		d.Kill = now >= own.Kill || !slices.ContainsFunc(look, func(p Process) bool { return !p.idle() })
@@ -97,10 +101,11 @@ func (s *Stop) Step(now Time, look Look, limit Limit) (d Decision) {
 		limit = Limit{min(limit.Call, own.Call), min(limit.Kill, own.Kill)}
 	}
 	d.Signals = s.tell(look, s.Whom, func(p Process) bool { return s.inTurn(p, look) })
-	if limit != (Limit{}) {
-		signals, next := s.lastCalls(now, look, limit)
-		d.Signals, d.Next = append(d.Signals, signals...), min(d.Next, next)
+	if d.Due = election.Never; limit != (Limit{}) {
+		signals, due := s.lastCalls(now, look, limit)
+		d.Signals, d.Due = append(d.Signals, signals...), due
 	}
+	d.Next = min(now+min(max((now-s.since)/pauseShare, pauseMin), pauseMax), d.Due)
 	return d
 }
 
