@@ -4,16 +4,19 @@ package postgres
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"syscall"
 	"testing"
 
 	"veche/internal/dev/child"
+	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/test/internal/releases"
 )
 
 // Goal: in a mixed fleet, no period runs twice, whichever program has claimed it and whatever has become of that start.
-// Only today's program frees a period in which it has not begun, and then either may run it.
+// A start that has not begun frees its period, and then either program may run it.
 func TestRelease_SharesThePeriods(t *testing.T) {
 	released, err := releases.Last().Build(t.TempDir())
 	testenv.Check(t, err)
@@ -45,10 +48,71 @@ func TestRelease_SharesThePeriods(t *testing.T) {
 		waiting.Signal(syscall.SIGTERM)
 		waiting.MustExit(143)
 		lock.Say("")
-		if first == today {
-			start(second, "waits", "exit 3").MustExit(3)
-		}
+		start(second, "waits", "exit 3").MustExit(3)
 		start(second, "waits", again).MustExit(69)
 		start(first, "waits", again).MustExit(69)
 	}
+}
+
+// Goal: a start that does not answer is never taken for a success, and only one of today's that waits loses its period.
+// Method: all cases share the 20 s of silence.
+func TestStore_SilentStarts(t *testing.T) {
+	released, err := releases.Last().Build(t.TempDir())
+	testenv.Check(t, err)
+	g, today := newStoreTeam(t), testenv.Veche(t)
+	start := func(program, name, script string, flags ...string) (*testbed.Member, *child.Process) {
+		m := g.add(fmt.Sprint("c", len(g.Members)))
+		return m, m.Exec(slices.Concat([]string{program, "elect", name}, flags, []string{"--", "sh", "-c", script})...)
+	}
+	const period, short, holds = "--once-per=876000h", "--ttl=10s", "echo runs; read -r _"
+	retry := func(program, name string) *child.Process { _, p := start(program, name, "exit 3", period); return p }
+	kill := func(program, name, ttl string) {
+		m, p := start(program, name, holds, period, ttl)
+		p.Out.Expect("runs")
+		g.Until("the claim runs", func() bool { return strings.Contains(g.claim(name), "running") })
+		g.signalAll(m, syscall.SIGKILL)
+	}
+	kill(today, "killed", "--ttl=10m")
+	kill(today, "lapsed", short)
+	kill(released, "old", short)
+	for name, program := range map[string]string{"waiter": today, "old-waiter": released} {
+		_, lock := start(today, name, holds, "--ttl=10m")
+		lock.Out.Expect("runs")
+		m, p := start(program, name, holds, period, short)
+		p.Log.Await("msg=waiting")
+		g.signalAll(m, syscall.SIGKILL)
+		lock.Say("")
+	}
+	for p, code := range map[*child.Process]int{
+		retry(today, "killed"): 124, retry(today, "lapsed"): 69, retry(today, "waiter"): 3, retry(today, "old-waiter"): 0,
+	} {
+		p.MustExit(code)
+	}
+	for _, name := range []string{"old", "lapsed"} {
+		retry(today, name).MustExit(69)
+		retry(released, name).MustExit(69)
+		if claim := g.claim(name); !strings.Contains(claim, "failed with no result") {
+			t.Errorf("the claim of %s is %q", name, claim)
+		}
+	}
+}
+
+// Goal: a run still answers after a restart of its database. If it is then stopped, its exit code 0 is no success.
+func TestStore_RunAnswersAfterAnOutage(t *testing.T) {
+	g := newStoreTeam(t)
+	start := func(script string) *child.Process {
+		return g.add(fmt.Sprint("c", len(g.Members))).Exec(testenv.Veche(t), "elect", "job", "--once-per=876000h",
+			"--ttl=10m", "--", "sh", "-c", script)
+	}
+	run := start("trap 'exit 0' TERM; echo runs; read -r _")
+	run.Out.Expect("runs")
+	testenv.Check(t, g.db.Restart())
+	start("exit 3").MustExit(0)
+	run.Signal(syscall.SIGTERM)
+	run.MustExit(143)
+	start("exit 3").MustExit(69)
+}
+
+func (g *team) claim(election string) string {
+	return g.sql("select encode(value, 'escape') from veche where kind = 'value' and name = '" + election + ".claimed'")
 }

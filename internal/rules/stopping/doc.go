@@ -17,5 +17,5 @@
 // It must not signal in repeated rounds either, since that would end the cleanup that a trap starts. So a process that
 // is born after the last call can be killed without a signal.
 //
-// Start reading with stop.go.
+// Start reading with stop.go. halt.go tells whether a run under --once-per that has got a signal can still be done.
 package stopping

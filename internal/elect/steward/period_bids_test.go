@@ -1,11 +1,14 @@
 package steward
 
 import (
+	"maps"
+	"slices"
 	"testing"
 	"time"
 	_ "time/tzdata"
 
 	"veche/internal/dev/testenv"
+	"veche/internal/rules/period"
 )
 
 const day = 24 * time.Hour
@@ -107,5 +110,51 @@ func TestBids_LeaveShortPeriodsAlone(t *testing.T) {
 		if got := len(bids(summer, length)); got != want {
 			t.Errorf("%v: %d bids, want %d", length, got, want)
 		}
+	}
+}
+
+// Goal: an hourly line runs once in each day of UTC, and no daily line marks its own claim.
+func TestLateBefore_KeepsAnHourlyLineToItsDays(t *testing.T) {
+	eachZone(t, func(t *testing.T, zone *time.Location) {
+		for hour := -1; hour < 24; hour++ {
+			var claim, ran time.Time
+			var marked bool
+			starts := cronLine{zone, hour, false}.starts()
+			for _, now := range slices.SortedFunc(maps.Keys(starts), time.Time.Compare) {
+				all := bids(starts[now], day)
+				k := slices.IndexFunc(all, func(b bid) bool { return claim.Before(b.limit) })
+				switch {
+				case k == 0 || k > 0 && !marked:
+					if hour < 0 && now.Truncate(day).Equal(ran.Truncate(day)) {
+						t.Fatal("an hourly line runs at", ran, "and at", now)
+					}
+					claim, ran, marked = all[k].at, now, false
+				case hour >= 0:
+					t.Fatal("a daily line does not run at", now)
+				default:
+					marked = marked || claim.Before(lateBefore(starts[now], day))
+				}
+			}
+		}
+	})
+}
+
+// Goal: the dates of a claim sort like their times, and a period that is given back is free for its own starts only.
+func TestStartAt_DatesTheBids(t *testing.T) {
+	berlin, err := time.LoadLocation("Europe/Berlin")
+	testenv.Check(t, err)
+	want := []period.Bid{{
+		At: "at 2027-06-30T23:06:00.000Z", Begin: "at 2027-06-30T00:00:00.000Z", End: "at 2027-07-01T00:00:00.000Z",
+		Limit: "at 2027-06-30T00:00:00.000Z", Back: "at 2027-06-29T23:59:59.999Z",
+	}, {
+		At: "at 2027-07-01T00:06:00.000Z", Begin: "at 2027-07-01T00:00:00.000Z", End: "at 2027-07-02T00:00:00.000Z",
+		Limit: "at 2027-06-30T01:00:00.000Z", Back: "at 2027-06-30T00:59:59.999Z",
+	}}
+	last := time.Date(2027, 7, 1, 1, 6, 0, 0, berlin)
+	if got := startAt(last, day); !slices.Equal(got.Bids, want) || got.LateBefore != "" {
+		t.Errorf("the last hour has %+v", got)
+	}
+	if got := startAt(last.Add(-time.Hour), day); got.LateBefore != want[1].Limit {
+		t.Errorf("the hour before has %+v", got)
 	}
 }
