@@ -84,7 +84,7 @@ func TestStop_TellsEachProcessOnce(t *testing.T) {
 		"a run":  {"--once", func(_ *shell, p *child.Process) { p.Say("") }, others},
 		"Ctrl-C after a run": {"--once --stop-timeout=1h", func(s *shell, p *child.Process) {
 			p.Say("")
-			steward := awaitChild(p.Cmd.Process.Pid, "elect")
+			steward := awaitChild(p.Process.Pid, "elect")
 			s.Until("the command has ended", func() bool { return len(children(steward)) > 3 })
 			p.Signal(syscall.SIGINT)
 		}, others},
@@ -106,8 +106,8 @@ func TestStop_TellsEachProcessOnce(t *testing.T) {
 	}
 }
 
-// Goal: the rules need no privilege and no cgroup. They hold for process 1, and if /proc hides the processes, as it does
-// with hidepid for one that has capabilities. Method: a run leaves its processes. Only root can set up the last two.
+// Goal: the rules need no privilege and no cgroup. They hold for process 1, and if /proc hides the processes, as
+// hidepid does with those that have capabilities. Method: a run leaves its processes. Only root sets up the last two.
 func TestStop_HoldsInEachCondition(t *testing.T) {
 	t.Parallel()
 	type condition struct {

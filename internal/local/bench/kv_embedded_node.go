@@ -100,8 +100,8 @@ func (s *embeddedSettings) start(logger *slog.Logger) (*host.Host, *wal.Log, err
 		return nil, nil, err
 	}
 	h, err := host.Start(host.Config{
-		Raft: raft.Config{Self: s.Self, Initial: initial, TrailBytes: 1 << 20, MaxLogBytes: 4 * embeddedSnapshotBytes},
-		Log:  log, StateMachine: server.NewMachine(), SnapshotBytes: embeddedSnapshotBytes, Logger: logger,
+		Raft: raft.Config{Self: s.Self, Initial: initial, TrailBytes: 1 << 20, MaxLogBytes: 4 * embeddedLogBytes},
+		Log:  log, StateMachine: server.NewMachine(), SnapshotBytes: embeddedLogBytes, Logger: logger,
 		Network: func(r host.Receiver) (host.Network, error) {
 			l, err := transport.Listen(self.PeerAddr)
 			if err != nil {
