@@ -5,7 +5,7 @@
 %% a name keeps its meaning.
 -module(veche_place).
 
--export([indexes/0, index/1, shard/2, locate/1, learn/2, known/0, traits/1]).
+-export([indexes/0, index/1, shard/2, shards/1, locate/1, learn/2, known/0, traits/1]).
 
 -export_type([t/0, index/0, traits/0]).
 
@@ -27,6 +27,9 @@ index(Key) -> 1 + erlang:phash2(Key, ?SHARDS).
 %% @doc Returns the name of a shard's election.
 -spec shard(atom(), index()) -> binary().
 shard(Set, N) -> <<(atom_to_binary(Set))/binary, ".shard.", (integer_to_binary(N))/binary>>.
+
+-spec shards(atom()) -> [binary()].
+shards(Set) -> [shard(Set, N) || N <- indexes()].
 
 -spec locate(veche:name()) -> t() | none.
 locate({Set, Key}) when is_atom(Set) ->

@@ -1,7 +1,8 @@
 %% @doc Scenes with one set on one node, which test/clients plays with a real steward. Each returns `ok'.
 -module(veche_set_scenes).
 
--export([play/1, pool/0, table/0, again/0, broken/0, idle/0, unknown/0, once/0, names/0, forms/0]).
+-export([play/2, run/3, spec/2, below/2, keys_of/1, await/1, runs/1]).
+-export([pool/0, table/0, again/0, broken/0, idle/0, unknown/0, once/0, names/0, forms/0]).
 -export([log/2, start_link/2, init/1, handle_call/3, handle_cast/2, handle_info/2, terminate/2]).
 
 -include("veche_test.hrl").
@@ -9,11 +10,11 @@
 -import(veche_trees, [until/1]).
 
 %% @doc Plays a scene, whose process gets the events of the log.
--spec play(atom()) -> term().
-play(Scene) ->
+-spec play(module(), atom()) -> term().
+play(Module, Scene) ->
     {_, Monitor} = spawn_monitor(fun() ->
         ok = logger:add_handler(?MODULE, ?MODULE, #{config => self()}),
-        exit(?MODULE:Scene())
+        exit(Module:Scene())
     end),
     receive
         {'DOWN', Monitor, _, _, Result} -> Result
@@ -161,7 +162,7 @@ once() ->
 %% a delete under its term.
 -spec names() -> ok.
 names() ->
-    [One, Other | _] = [{tenants, K} || K <- lists:seq(1, 1000), veche_place:index(K) =:= 1],
+    [One, Other | _] = [{tenants, K} || K <- keys_of(1)],
     Named = fun(Key) -> #{id => Key, start => {gen_event, start_link, [{via, veche, {tenants, Key}}]}} end,
     Child = fun(Key) -> veche_trees:supervisor([Named(Key)]) end,
     ok = veche_tenant:run(#{child => Child}),
@@ -188,7 +189,7 @@ names() ->
 %% Method: the scene stores each form for one shard, and holds the elections of their keys.
 -spec forms() -> ok.
 forms() ->
-    [[One, Removed | _], [Moving | _]] = [[K || K <- lists:seq(1, 1000), veche_place:index(K) =:= N] || N <- [1, 2]],
+    [[One, Removed | _], [Moving | _]] = [keys_of(N) || N <- [1, 2]],
     Lists = [
         {"tenants.keys.1", {1, #{One => {1, present}, Removed => {2, removed}}}},
         {"tenants.keys.2", {moving, #{Moving => {1, present}}}}
@@ -208,8 +209,17 @@ forms() ->
 
 %% Runs the set with children that call `Work' when they start and stop.
 run(Options, Spec, Work) ->
-    Child = fun(Key) -> Spec#{id => Key, start => {?MODULE, start_link, [Key, Work]}} end,
-    ok = veche_tenant:run(Options#{child => Child}).
+    ok = veche_tenant:run(Options#{child => fun(Key) -> maps:merge(Spec, spec(Key, Work)) end}).
+
+spec(Key, Work) -> #{id => Key, start => {?MODULE, start_link, [Key, Work]}}.
+
+%% Returns a supervisor whose worker has the key's name. The options other than `work' are those of that worker.
+below(Key, #{work := Work} = Options) ->
+    Start = {gen_server, start_link, [{via, veche, {tenants, Key}}, ?MODULE, {Key, Work}, []]},
+    veche_trees:supervisor([(maps:remove(work, Options))#{id => Key, start => Start}]).
+
+%% Returns some keys of a shard.
+keys_of(N) -> [Key || Key <- lists:seq(1, 1000), veche_place:index(Key) =:= N].
 
 runs(Keys) -> until(fun() -> veche_tenant:running() =:= Keys end).
 
@@ -237,8 +247,10 @@ init({Key, Work} = S) ->
 -spec handle_call(fun(), gen_server:from(), State) -> {reply, term(), State}.
 handle_call(Fun, _From, S) -> {reply, Fun(), S}.
 
--spec handle_cast(term(), State) -> {noreply, State}.
-handle_cast(_Request, S) -> {noreply, S}.
+-spec handle_cast(fun(), State) -> {noreply, State}.
+handle_cast(Fun, S) ->
+    Fun(),
+    {noreply, S}.
 
 -spec handle_info(timeout, State) -> {stop, {shutdown, idle}, State}.
 handle_info(timeout, S) -> {stop, {shutdown, idle}, S}.

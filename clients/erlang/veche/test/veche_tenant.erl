@@ -70,8 +70,10 @@ init(Key) when Key =/= broken ->
 -spec handle_call(count, gen_server:from(), State) -> {reply, integer(), State}.
 handle_call(count, _From, {Key, Count}) -> {reply, Count + 1, {Key, Count + 1}}.
 
--spec handle_cast(term(), State) -> {noreply, State}.
-handle_cast(_Request, S) -> {noreply, S}.
+-spec handle_cast(fun(), State) -> {noreply, State}.
+handle_cast(Fun, S) ->
+    Fun(),
+    {noreply, S}.
 
 -spec terminate(term(), {term(), integer()}) -> ok.
 terminate(_Reason, {Key, Count}) ->

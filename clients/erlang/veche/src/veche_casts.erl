@@ -1,0 +1,75 @@
+%% @private
+%% @doc The casts that a shard with `on_demand' has passed on, and that their children have not read yet.
+%%
+%% A child that stops because it is idle would drop them with its mailbox. The sender cannot wait for that as a caller
+%% does, since the child may be waiting for the sender. So the shard sends a system message ahead of each cast, and
+%% keeps the cast until that is answered. What an idle child leaves goes to the key's next one, in the same order.
+-module(veche_casts).
+
+-export([new/0, send/3, read/2, exited/4, is_waiting/2, hand_on/3, drop/2, waiting/1]).
+
+-export_type([t/0]).
+
+%% How many unread casts a child may have. Further senders wait, so that the shard's copies stay few.
+-define(UNREAD_MAX, 10000).
+
+-record(casts, {
+    unread = #{} :: #{pid() => {pos_integer(), queue:queue(term())}},
+    %% Those that wait for the next child of their key.
+    left = #{} :: #{term() => [term(), ...]}
+}).
+
+-opaque t() :: #casts{}.
+
+-spec new() -> t().
+new() -> #casts{}.
+
+%% @doc Sends a cast unless the child has too many. The caller later gets `{{read, Child}, _}', for {@link read/2}.
+-spec send(Child :: pid(), Request :: term(), t()) -> {ok | overloaded, t()}.
+send(Child, _Request, #casts{unread = Unread} = C) when element(1, map_get(Child, Unread)) >= ?UNREAD_MAX ->
+    {overloaded, C};
+send(Child, Request, C) ->
+    {ok, pass(Child, Request, C)}.
+
+-spec pass(pid(), term(), t()) -> t().
+pass(Child, Request, #casts{unread = Unread} = C) ->
+    Child ! {system, {self(), {read, Child}}, {debug, {statistics, get}}},
+    gen_server:cast(Child, Request),
+    {Count, Queue} = maps:get(Child, Unread, {0, queue:new()}),
+    C#casts{unread = Unread#{Child => {Count + 1, queue:in(Request, Queue)}}}.
+
+-spec read(Child :: pid(), t()) -> t().
+read(Child, #casts{unread = Unread} = C) ->
+    case Unread of
+        #{Child := {Count, Queue}} when Count > 1 -> C#casts{unread = Unread#{Child := {Count - 1, queue:drop(Queue)}}};
+        #{} -> C#casts{unread = maps:remove(Child, Unread)}
+    end.
+
+%% @doc After another exit than the idle one, the casts are lost, as those of any server are.
+-spec exited(Key :: term(), Child :: pid(), Reason :: term(), t()) -> t().
+exited(Key, Child, Reason, #casts{left = Left} = C) ->
+    case maps:take(Child, C#casts.unread) of
+        {{_, Queue}, Unread} when Reason =:= {shutdown, idle} ->
+            #casts{unread = Unread, left = Left#{Key => maps:get(Key, Left, []) ++ queue:to_list(Queue)}};
+        {_, Unread} ->
+            C#casts{unread = Unread};
+        error ->
+            C
+    end.
+
+-spec is_waiting(Key :: term(), t()) -> boolean().
+is_waiting(Key, C) -> is_map_key(Key, C#casts.left).
+
+%% @doc Sends what waits for a key to its new child, if there is one.
+-spec hand_on(Key :: term(), pid() | undefined, t()) -> t().
+hand_on(Key, Child, #casts{left = Left} = C) when is_pid(Child), is_map_key(Key, Left) ->
+    lists:foldl(fun(Request, Acc) -> pass(Child, Request, Acc) end, drop(Key, C), map_get(Key, Left));
+hand_on(_Key, _Child, C) ->
+    C.
+
+-spec drop(Key :: term(), t()) -> t().
+drop(Key, C) -> C#casts{left = maps:remove(Key, C#casts.left)}.
+
+%% @doc Returns the keys for whose next children casts wait.
+-spec waiting(t()) -> [term()].
+waiting(C) -> maps:keys(C#casts.left).
