@@ -218,6 +218,11 @@ func (n *erlangShell) stop() {
 	n.t.Helper()
 	must(n.t, n.Survey())
 	fmt.Fprintln(n.Input, "init:stop().")
+	n.awaitEnd()
+}
+
+func (n *erlangShell) awaitEnd() {
+	n.t.Helper()
 	select {
 	case <-n.Gone:
 	case <-time.After(hang):

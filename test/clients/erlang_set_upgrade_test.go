@@ -15,8 +15,8 @@ import (
 	"veche/test/internal/releases"
 )
 
-// Goal: a set rolls from the last release and back. No tenant runs twice, and no key or state is lost. The old nodes
-// have the old program too.
+// Goal: a set rolls from the last release and back. No tenant runs twice, no key or state is lost, and no node's
+// stop ends a singleton of another. The old nodes have the old program too.
 func TestErlang_SetRollsFromTheRelease(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -32,6 +32,14 @@ func TestErlang_SetRollsFromTheRelease(t *testing.T) {
 		if log := strings.Join(n.unread, "\n"); strings.Contains(log, "refused") {
 			t.Errorf("the log is:\n%s", log)
 		}
+	})
+	t.Run("cast to an old shard", func(t *testing.T) {
+		e := newSetNodes(t, old, startService(t).erlangSetting())
+		e.run("a", "on_demand => true")
+		b := e.node("b", today, e.place)
+		b.is(`pong = net_adm:ping(a@localhost), Shell = self(),
+			ok = veche:cast({tenants, 7}, fun() -> Shell ! handled end, infinity), receive handled -> ok end`, "ok")
+		b.until(`veche:running(tenants) =:= {ok, [{7, a@localhost}]}`)
 	})
 	t.Run("late first put", func(t *testing.T) { lateFirstPut(t, old, today) })
 	for kind, options := range map[string]string{
@@ -113,7 +121,7 @@ func (d setDeploy) roll(old, today version) {
 func (d setDeploy) replace(v version, names ...string) {
 	for _, name := range names {
 		if n := d.nodes[name]; n != nil {
-			n.is(`veche_tenant:stop()`, "ok")
+			n.is(`is_process_alive(Own) andalso veche_tenant:stop()`, "ok")
 			n.stop()
 		}
 		d.nodes[name] = d.node(name, v.ebin, fmt.Sprintf("%s, {ttl, 10000}, {program, %q}", d.place, v.program))
@@ -124,6 +132,7 @@ func (d setDeploy) replace(v version, names ...string) {
 			n.is("net_adm:ping("+other.name+")", "pong")
 		}
 		n.until(`veche:ready() =:= ok`)
+		n.is(`veche_probe:lead(node()), {ok, Own} = veche:await(node(), infinity), ok`, "ok")
 		n.is(`Keys = lists:seq(1, 100), veche_tenant:run(#{`+d.options+`})`, "ok")
 	}
 }

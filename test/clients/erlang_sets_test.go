@@ -14,14 +14,21 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// Goal: a set on one node behaves as the README says. Method: play the scenes of veche_set_scenes.erl.
+// Goal: a set on one node behaves as the README says. Method: play the scenes of the modules veche_*_scenes.
 func TestErlang_SetScenes(t *testing.T) {
 	t.Parallel()
 	ebin := compileProbe(t, erlangApp)
-	for _, scene := range strings.Fields("pool table again broken idle unknown once names forms") {
-		t.Run(scene, func(t *testing.T) {
-			newErlangProject(t).node("a", ebin, "{local, true}").is("veche_set_scenes:play("+scene+")", "ok")
-		})
+	for module, scenes := range map[string]string{
+		"veche_set_scenes":     "pool table again broken idle unknown once names forms",
+		"veche_closing_scenes": "neighbors goodbyes late plain slow_save nested loss",
+		"veche_key_scenes":     "casts crossing dropped overloaded vacant stuck",
+	} {
+		for scene := range strings.FieldsSeq(scenes) {
+			t.Run(scene, func(t *testing.T) {
+				n := newErlangProject(t).node("a", ebin, "{local, true}")
+				n.is(fmt.Sprintf("veche_set_scenes:play(%s, %s)", module, scene), "ok")
+			})
+		}
 	}
 }
 
@@ -35,7 +42,8 @@ func TestErlang_Sets(t *testing.T) {
 		for name, test := range map[string]func(setNodes){
 			"hand-over": setNodes.handOver, "balance": setNodes.balance, "crash": setNodes.crash,
 			"thaw": setNodes.thaw, "unconnected": setNodes.unconnected, "too large": setNodes.tooLarge,
-			"unreadable": setNodes.unreadable,
+			"unreadable": setNodes.unreadable, "sick": setNodes.sick, "all sick": setNodes.allSick,
+			"calls in a stop": setNodes.callsInAStop,
 		} {
 			t.Run(kind+"/"+name, func(t *testing.T) { test(newSetNodes(t, ebin, start(t).erlangSetting())) })
 		}
@@ -163,6 +171,70 @@ func (e setNodes) unreadable() {
 	b.until(`veche_tenant:shards(tenants) =:= 16`)
 }
 
+// fallible is the option keys for 100 keys, which fails after so many reads as the persistent term reads says.
+const fallible = `keys => fun() -> Left = persistent_term:get(reads, 1000), true = Left > 0,
+	persistent_term:put(reads, Left - 1), lists:seq(1, 100) end`
+
+// sick has the function keys work just once on a new node. That node gives back the shards that it cannot start, and
+// gets its share after a good read.
+func (e setNodes) sick() {
+	a := e.run("a", fallible)
+	a.is(`veche_tenant:count_all(100)`, "[1]")
+	b := e.node("b", e.ebin, e.place+", {ttl, 10000}")
+	b.is(`pong = net_adm:ping(a@localhost), persistent_term:put(reads, 1), veche_tenant:run(#{`+fallible+`})`, "ok")
+	b.printed("the keys of tenants cannot be read")
+	b.until(`maps:get(elections, veche:status()) =:= []`)
+	a.until(`length(veche_tenant:running()) =:= 100`)
+	b.is(`persistent_term:erase(reads)`, "true")
+	b.until(`veche_tenant:shards(tenants) =:= 16`)
+	b.is(`veche_tenant:count_all(100)`, "[2]")
+}
+
+// allSick has the function keys fail on both nodes, of which one stops. The other keeps its own tenants meanwhile.
+func (e setNodes) allSick() {
+	a := e.run("a", fallible)
+	b := e.run("b", fallible, a)
+	b.until(`veche_tenant:shards(tenants) =:= 16`)
+	a.is(`veche_tenant:count_all(100)`, "[1]")
+	a.is(`Own = [veche:whereis_name({tenants, K}) || K <- veche_tenant:running()], persistent_term:put(reads, 0)`, "ok")
+	b.is(`veche_tenant:stop()`, "ok")
+	a.until(`length(maps:get(elections, veche:status())) =:= 16`)
+	a.is(`persistent_term:erase(reads), veche_tenant:count_all(100)`, "[2]")
+	a.is(`Own =/= [] andalso lists:all(fun erlang:is_process_alive/1, Own)`, "true")
+}
+
+// callsInAStop has two nodes stop together, while a tenant of each is in a request. That calls a neighbor of the other
+// one, and then a tenant whose shard has no node to go to. The first call is served, and all save.
+func (e setNodes) callsInAStop() {
+	const keys = "keys => fun() -> lists:seq(1, 200) end"
+	a := e.run("a", keys)
+	b := e.run("b", keys, a)
+	b.until(`veche_tenant:shards(tenants) =:= 16`)
+	a.is(`veche_tenant:count_all(200)`, "[1]")
+	for _, n := range []*erlangShell{a, b} {
+		n.is(`{ok, Running} = veche:running(tenants), Shell = self(),
+			Shards = fun(Node) -> [Ks || N <- veche_place:indexes(),
+				[_, _ | _] = Ks <- [[K || {K, At} <- Running, At =:= Node, veche_place:index(K) =:= N]]] end,
+			{[[Caller | _] | _], [[_, Callee | _], [Gone | _] | _]} = {Shards(node()), Shards(hd(nodes()))},
+			Call = fun(Key) -> veche:call({tenants, Key}, count, infinity) end,
+			Request = fun() -> Shell ! {busy, self()}, receive go -> Shell ! {served, Call(Callee)}, Call(Gone) end end,
+			ok = veche:cast({tenants, Caller}, Request), receive {busy, Busy} -> length(Running) end`, "200")
+	}
+	for _, n := range []*erlangShell{a, b} {
+		n.is(`Stopper = spawn(fun veche_tenant:stop/0), ok`, "ok")
+	}
+	for _, n := range []*erlangShell{a, b} {
+		n.until(`length(maps:get(elections, veche:status())) =:= 1`)
+	}
+	for _, n := range []*erlangShell{a, b} {
+		n.is(`Busy ! go, receive {served, Count} -> Count end`, "2")
+	}
+	for _, n := range []*erlangShell{a, b} {
+		n.until(`not is_process_alive(Stopper)`)
+	}
+	a.is(`veche_tenant:run(#{`+keys+`}), veche_tenant:count_all(200)`, "[2,3]")
+}
+
 // tooLarge has more keys than its TTL carries. Their children are not to be started, which is cheap.
 func (e setNodes) tooLarge() {
 	a := e.run("a", `keys => fun() -> lists:seq(1, 60000) end,
@@ -188,6 +260,30 @@ func TestErlang_SetOutlastsALatePut(t *testing.T) {
 	a.is(`veche_tenant:stop(), veche_tenant:run(#{})`, "ok")
 	a.until(`element(1, veche:keys(tenants)) =:= ok`)
 	a.is(`veche:keys(tenants) =:= {ok, [One, Other]}`, "true")
+}
+
+// Goal: with the README's statements, a late load or save of an earlier master changes nothing. Method: play both
+// masters, with the tokens of two terms.
+func TestErlang_ReadmeFencesSaves(t *testing.T) {
+	t.Parallel()
+	n := newErlangProject(t).node("a", compileProbe(t, erlangApp), "{local, true}")
+	n.is(`veche_tenant:run(#{on_demand => true})`, "ok")
+	const token = `{ok, _} = veche:await({tenants, 7}, 60000), veche:token(element(2, veche:term({tenants, 7})))`
+	old := n.number(token)
+	next := n.number(`ok = veche:end_term({tenants, 7}), ` + token)
+	statements := strings.SplitAfter(testenv.CodeBlocks(t, erlangApp+"/../README.md#saving-state", "sql", 1)[0], ";")
+	got, err := pgserver.For(t).SQL(fmt.Sprintf(`
+		create table tenants (id int, state text, token bigint NOT NULL DEFAULT 0);
+		insert into tenants values (7, 'first');
+		prepare load(int, bigint) as %s
+		prepare save(int, bigint, text) as %s
+		execute load(7, %[3]d); execute save(7, %[3]d, 'second');
+		execute load(7, %[4]d); execute save(7, %[4]d, 'third');
+		execute load(7, %[3]d); execute save(7, %[3]d, 'late');
+		execute load(7, %[4]d);`, statements[0], statements[1], old, next))
+	if must(t, err); strings.Join(strings.Fields(got), " ") != "first second third" {
+		t.Errorf("the loads have returned %q", got)
+	}
 }
 
 // Goal: in local mode a test can start without keys, stand by, and be found from a lock. Locks and sets log no terms.
