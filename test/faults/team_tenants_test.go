@@ -3,10 +3,12 @@
 package faults
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math/rand/v2"
 	"os"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,7 +23,8 @@ import (
 // Goal: a set outlasts a rolling deploy, an outage of its database, a kill, a split and a freeze. No tenant runs twice,
 // each planned stop saves its state, no call is handled twice, the nodes share the shards evenly, and added and removed
 // keys stay so.
-// Method: around each step, two nodes add and remove keys at once. The seed picks the keys and the nodes.
+// Method: tenants call each other from requests and from terminate/2. Around each step, two nodes add and remove keys
+// at once. The seed picks the keys and the nodes.
 // With VECHE_BENCH=1 there are 10,000 tenants, and the TTL is the default.
 func TestTeam_Tenants(t *testing.T) {
 	for kind, setUp := range map[string]func(*tenancy){
@@ -102,10 +105,10 @@ func (g *tenancy) play() {
 	g.settle("the end of the freeze", g.list)
 
 	terms, calls := g.judge(false)
-	if saved < g.count || calls == 0 {
-		g.t.Errorf("only %d terms have ended as planned, and %d calls were handled", saved, calls)
+	if saved < g.count || calls["relayed"] == 0 || calls["goodbye"] == 0 {
+		g.t.Errorf("only %d terms have ended as planned, and these calls were handled: %v", saved, calls)
 	}
-	g.t.Logf("%d of the first terms have saved their state; %d terms and %d calls in all", saved, terms, calls)
+	g.t.Logf("%d of the first terms have saved their state; %d terms in all, and these calls: %v", saved, terms, calls)
 }
 
 func (g *tenancy) writeTable() {
@@ -169,10 +172,12 @@ func (g *tenancy) numbers(question string, nodes []*site) (all []int) {
 	return all
 }
 
-// judge checks the notes of each tenant, and returns how many of its runs have been followed by another. If all ends so
-// far were planned, each run must have found the state of the one before it.
-func (g *tenancy) judge(planned bool) (followed, calls int) {
+// judge checks the notes of each tenant, and returns how many of its runs have been followed by another, and how
+// many calls of each kind were handled. If all ends so far were planned, each run must have found the state of the
+// one before it.
+func (g *tenancy) judge(planned bool) (followed int, calls map[string]int) {
 	g.t.Helper()
+	calls = map[string]int{}
 	text, err := os.ReadFile(g.notes)
 	g.must(err)
 	judges, saved, handled := map[string]*judge{}, map[string]string{}, map[string]bool{}
@@ -189,6 +194,7 @@ func (g *tenancy) judge(planned bool) (followed, calls int) {
 			g.t.Fatalf("this has happened twice: %s", line)
 		case what == "call":
 			handled[detail] = true
+			calls[cmp.Or(strings.Trim(path.Base(detail), "-0123456789"), "direct")]++
 		case what == "start" && planned && saved[key] != "" && saved[key] != detail:
 			g.t.Fatalf("the tenant %s has found the state %s instead of %s", key, detail, saved[key])
 		case what == "start":
@@ -207,5 +213,5 @@ func (g *tenancy) judge(planned bool) (followed, calls int) {
 			g.t.Fatalf("the tenant %s: %v", key, err)
 		}
 	}
-	return followed, len(handled)
+	return followed, calls
 }

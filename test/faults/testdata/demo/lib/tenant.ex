@@ -1,7 +1,8 @@
 defmodule Demo.Tenant do
   @moduledoc """
-  A singleton of the set tenants, whose state is the token of its last term. It notes its start, each call and its end
-  in the file TENANTS, through Demo.Repo, and now and then that it runs.
+  A singleton of the set tenants, whose state is the token and time of its last end. It notes its start, each call and
+  its end in the file TENANTS, through Demo.Repo, and now and then that it runs.
+  Some requests make it call another tenant, and every tenth tenant does so after its save.
   If TABLE names a file, that has the keys.
   """
   use GenServer
@@ -28,7 +29,8 @@ defmodule Demo.Tenant do
   # A call may fail, but no two have the same id.
   defp call do
     id = "#{node()}/#{Demo.Job.now()}"
-    spawn(fn -> :veche.call({:tenants, :rand.uniform(count() - 100)}, id, 30_000) end)
+    request = Enum.random([id, id, id, {:relay, id}])
+    spawn(fn -> :veche.call({:tenants, :rand.uniform(count() - 100)}, request, 30_000) end)
     Process.sleep(50)
     call()
   end
@@ -58,12 +60,24 @@ defmodule Demo.Tenant do
     {:noreply, note(state, "work")}
   end
 
+  # The callee has a larger key, so the calls form no cycle. It is often in the same shard. A failure is a crash.
+  def handle_call({:relay, id}, _from, {key, _} = state) do
+    note(state, "call", id)
+    Process.sleep(500)
+    shards = [:veche_place.index(key), :rand.uniform(32)]
+    callee = Enum.find((key + 1)..(count() - 100)//1, &(:veche_place.index(&1) in shards))
+    {:reply, callee && :veche.call({:tenants, callee}, id <> "/relayed"), state}
+  end
+
   def handle_call(id, _from, state), do: {:reply, :ok, note(state, "call", id)}
 
   def terminate(_reason, {key, term} = state) do
-    token = "#{:veche.token(term)}"
+    saved = "#{:veche.token(term)}/#{Demo.Job.now()}"
     note(state, "stop")
-    with :ok <- :veche.put(term, "tenant-#{key}", token), do: note(state, "save", token)
+    with :ok <- :veche.put(term, "tenant-#{key}", saved), do: note(state, "save", saved)
+    if rem(key, 10) == 0, do: :veche.call({:tenants, key - 1}, "#{node()}/#{key}/#{Demo.Job.now()}/goodbye")
+  catch
+    :exit, {_, {:veche, :call, _}} -> :ok
   end
 
   defp note({key, term} = state, what, detail \\ "-") do
