@@ -1,7 +1,7 @@
 %% @doc Scenes in which shards end while their children call, for `veche_set_scenes:play/2'.
 -module(veche_closing_scenes).
 
--export([neighbors/0, goodbyes/0, late/0, plain/0, slow_save/0, nested/0, loss/0]).
+-export([neighbors/0, goodbyes/0, late/0, plain/0, slow_save/0, nested/0, loss/0, thaw/0]).
 
 -include("veche_test.hrl").
 
@@ -151,6 +151,27 @@ loss() ->
     exit(whereis(veche_steward), kill),
     ?await({saved, Other}),
     ok.
+
+%% Goal: a child whose call fails after its term is over is killed before that makes it run terminate/2. So it is on a
+%% node that wakes, whose shards are halted in turn. Method: hold its keeper up, end the term, and kill the callee.
+-spec thaw() -> ok.
+thaw() ->
+    {[Caller | _], [Callee | _]} = {keys_of(1), keys_of(2)},
+    run(#{keys => fun() -> [Caller, Callee] end}, #{}, saver()),
+    Called = busy(Callee, fun() -> ok end),
+    Child = busy(Caller, fun() -> veche:call({tenants, Callee}, hello, infinity) end),
+    Child ! go,
+    until(fun() -> process_info(Called, message_queue_len) =/= {message_queue_len, 0} end),
+    {Term, Keeper, _} = veche_registry:lookup(veche_search:election({tenants, Caller})),
+    erlang:suspend_process(Keeper),
+    veche_term:revoke(Term),
+    veche_trees:watch(Child),
+    exit(Called, kill),
+    Halted = [undefined, {current_function, {timer, sleep, 1}}],
+    until(fun() -> lists:member(process_info(Child, current_function), Halted) end),
+    erlang:resume_process(Keeper),
+    veche_keeper:end_term(Keeper, Term, expired),
+    ?assertEqual(killed, veche_trees:reason(Child)).
 
 saver() ->
     Scene = self(),
