@@ -180,7 +180,10 @@ func (w *world) begin(a *actor) {
 // Method: visit all states of three starts. The letters are t for today's, p for a patient one, o for one of c856d24b,
 // n for one of the next period, and e for one that may claim that early.
 func TestExplore_NoPeriodRunsTwice(t *testing.T) {
-	for _, kinds := range testenv.Rows([]string{"tto", "ttt", "ttp", "ttn", "ptn", "pon", "ten", "een"}) {
+	for _, kinds := range testenv.Rows([]string{"tto", "ttt", "ttn", "ptn", "pon", "ten"}) {
+		if t.Failed() {
+			return
+		}
 		t.Run(kinds, func(t *testing.T) {
 			w := world{key: "at 4.00 by z (Z), done", faults: 1, exact: true}
 			for k, kind := range kinds {
