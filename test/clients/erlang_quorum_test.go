@@ -81,7 +81,7 @@ func (v *voters) stopAlone(name string) {
 func (v *voters) inTurn() {
 	v.stopAlone("a")
 	v.nodes["b"].stop()
-	v.nodes["c"].printed("the quorum is lost when b@localhost has stopped")
+	v.nodes["c"].printed("the quorum is lost when b@localhost stops")
 	v.nodes["c"].stop()
 	v.boot("a", "b", "c")
 	v.mustBeSaved("c")
