@@ -299,3 +299,45 @@ func TestSickMember_LeaderThatIsBehindGivesWay(t *testing.T) {
 		leader.HealMachine()
 	})
 }
+
+// Goal: a slow member lets a client go whose writes time out there, and costs none anything that has to stay.
+// Method: etcd's client with one address, which keeps a lease. Half of its puts have less time than the member needs.
+func TestSickMember_SlowOneLetsAnImpatientClientGo(t *testing.T) {
+	for name, row := range map[string]struct {
+		balanced, allSlow bool
+		succeed           int // of the last ten puts
+	}{"behind a balancer": {true, false, 10}, "no other address": {false, false, 5}, "all are slow": {true, true, 5}} {
+		t.Run(name, func(t *testing.T) {
+			testbed.Virtual(t, 3, func(c *testbed.Cluster) {
+				leader, slow := c.Leader(), c.Follower()
+				addr := slow.ClientAddr()
+				if row.balanced {
+					addr = c.AddBalancer(testbed.ClientAddrs(slow, leader)...)
+				}
+				client := etcdtest.Client(c, network.DialOf(c.Context()), clientv3.Config{Endpoints: []string{addr}})
+				lease := clientv3.LeaseID(slow.Grant(15 * time.Second))
+				_, err := client.KeepAlive(c.Context(), lease)
+				testenv.Check(c, err)
+				for ms := time.Duration(50); ms <= 400; ms += 50 {
+					if slow.Delay(ms*time.Millisecond, c.Others(slow)...); row.allSlow {
+						leader.Delay(ms*time.Millisecond, c.Others(leader)...)
+					}
+					c.Pass(2 * time.Second)
+				}
+				succeeded := 0
+				for n := range 30 {
+					ctx, cancel := context.WithTimeout(c.Context(), 600*time.Millisecond+time.Duration(n%2)*5*time.Second)
+					_, err := client.Put(ctx, "k", "v", clientv3.WithLease(lease))
+					if cancel(); err != nil && n%2 == 1 {
+						c.Errorf("the patient put %d has failed: %v", n, err)
+					} else if err == nil && n >= 20 {
+						succeeded++
+					}
+				}
+				if p := slow.Status().Progress; succeeded != row.succeed || p.Away || p.Relieved == row.allSlow {
+					c.Errorf("%d puts have succeeded, and the member reports %+v", succeeded, p)
+				}
+			})
+		})
+	}
+}

@@ -40,6 +40,9 @@ func (s *Service) Refusal() error {
 	return nil
 }
 
+// Relieved reports whether other members would serve a client better, even if this one has no Refusal.
+func (s *Service) Relieved() bool { return s.cfg.Node.Brief().Relieved }
+
 // WhileServing returns a context that ends when there is a Refusal, which is its cause. It may have ended already.
 func (s *Service) WhileServing() context.Context {
 	v := &s.serving

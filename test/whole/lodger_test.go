@@ -175,12 +175,12 @@ func (l *lodger) write(ctx context.Context) {
 	for wrote := time.Now(); ctx.Err() == nil; rest(ctx, rand.N(600*time.Millisecond)) {
 		soon, cancel := context.WithTimeout(ctx, 3*time.Second)
 		res, err := l.client.Put(soon, l.key, strings.Repeat("v", 2000), clientv3.WithPrevKV())
-		if cancel(); err == nil {
+		if cancel(); time.Since(wrote) > lodgerTTL {
+			l.loses(fmt.Sprint("its writes for ", time.Since(wrote), "; the latest has ended with ", err))
+			return
+		} else if err == nil {
 			wrote = time.Now()
 			l.written.Store(res.PrevKv.Version + 1)
-		} else if time.Since(wrote) > lodgerTTL {
-			l.loses(fmt.Sprint("its writes for ", time.Since(wrote), ": ", err))
-			return
 		}
 	}
 }

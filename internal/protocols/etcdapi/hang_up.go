@@ -11,6 +11,7 @@ import (
 
 // A balancer may hide sound members behind the address of this one. So a member that cannot serve tells its clients
 // to connect anew. It cannot tell whether it is cut off, or whether no member has a leader.
+// A member that is only slow tells this to those whose requests fail, since it still serves the more patient ones.
 
 // hangUpIfUseless is called before the error of a request is sent.
 func (u *usage) hangUpIfUseless(ctx context.Context, err error) {
@@ -22,7 +23,7 @@ func (u *usage) hangUpIfUseless(ctx context.Context, err error) {
 	switch {
 	case isGoClient(ctx) && u.s.unfit(): // it would use up its 100 attempts in three seconds, whatever its deadline
 		c.SendAway(u.s.unfit)
-	case s.Refusal() == nil && lasted < hangUpLeaderless:
+	case s.Refusal() == nil && !s.Relieved() && lasted < hangUpLeaderless:
 	case age >= hangUpMin && (age > lasted || u.s.returns.allow(time.Now())):
 		c.GoAway()
 	}
