@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -93,13 +94,16 @@ func (a ailment) try(c *testbed.Cluster, victims []*testbed.Member) {
 	c.Pass(2 * time.Second)
 	a.mustBeTold(c, victims, sound)
 	steady := !sound && a.steady || len(victims) == len(c.Members) && a.name == "hung state machine"
+	splits := repeatedSplits(c, uint64(term))
 	for k, x := range tenants {
-		if gap := x.longestGap(); sound && (gap > a.allowedGap(x, victims) || x.watched.Load() <= revision) {
+		allowed := a.allowedGap(x, victims) + time.Duration(splits)*splitCost
+		if gap := x.longestGap(); sound && (gap > allowed || x.watched.Load() <= revision) {
 			c.Errorf("%s could not write for %v, and has watched up to revision %d, want more than %d", x, gap, x.watched.Load(), revision)
 		} else if sound {
 			c.Logf("%s could not write for %v", x, gap)
 		}
-		if now := c.Members[k].Status().Term; steady && (x.moved.Load() || now != term) || sound && now > term+3 {
+		now := c.Members[k].Status().Term
+		if steady && (x.moved.Load() || now != term) || sound && int(now-term) > max(3, splits+2) {
 			c.Errorf("the term has risen from %d to %d; %s was sent away: %v", term, now, x, x.moved.Load())
 		}
 	}
@@ -126,6 +130,32 @@ func (a ailment) allowedGap(x *tenant, victims []*testbed.Member) time.Duration 
 		return 5*time.Second + tenantPutTimeout
 	}
 	return 5 * time.Second
+}
+
+// splitCost is the most that a split vote costs: an election timeout, and a far round of pre-votes.
+const splitCost = 700 * time.Millisecond
+
+// repeatedSplits returns the longest run of terms after one in which several members have stood and none has won.
+// It is 0 for a single such term, which the manual does not except.
+func repeatedSplits(c *testbed.Cluster, after uint64) (longest int) {
+	members := func(format string, term uint64) (n int) {
+		event := regexp.MustCompile(fmt.Sprintf(format+`\b`, term))
+		for _, m := range c.Members {
+			if event.MatchString(m.Log()) {
+				n++
+			}
+		}
+		return n
+	}
+	const stands, leads = "stands for election in term %d", "LEADS term %d"
+	for term, run := after+1, 0; members(stands, term) > 0; term++ {
+		if run++; members(stands, term) < 2 || members(leads, term) > 0 {
+			run = 0
+		} else if run > 1 {
+			longest = max(longest, run)
+		}
+	}
+	return longest
 }
 
 // mustBeTold checks that veche status names the victims, and calls no other member stuck.
