@@ -41,6 +41,12 @@ func sortedAt(at int64) *pb.RangeRequest {
 		SortTarget: pb.RangeRequest_VALUE, SortOrder: pb.RangeRequest_ASCEND}
 }
 
+func writeAndRead(q *pb.RangeRequest) *pb.TxnRequest {
+	return &pb.TxnRequest{Success: []*pb.RequestOp{
+		{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: []byte("other")}}},
+		{Request: &pb.RequestOp_RequestRange{RequestRange: q}}}}
+}
+
 // readOldValues reads the first version in each way, and returns the first error.
 func readOldValues(c *testbed.Cluster, m *testbed.Member, first int64) error {
 	point := &pb.RangeRequest{Key: []byte("k"), Revision: first}
@@ -48,12 +54,10 @@ func readOldValues(c *testbed.Cluster, m *testbed.Member, first int64) error {
 		if r, err := kvOf(m).Range(c.Context(), q); err != nil || string(r.Kvs[0].Value) != oldValue(0) {
 			return fmt.Errorf("a read returns %v, %w", r, err)
 		}
-	}
-	ops := []*pb.RequestOp{{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: []byte("other")}}},
-		{Request: &pb.RequestOp_RequestRange{RequestRange: point}}}
-	r, err := kvOf(m).Txn(c.Context(), &pb.TxnRequest{Success: ops})
-	if err != nil || string(r.Responses[1].GetResponseRange().Kvs[0].Value) != oldValue(0) {
-		return fmt.Errorf("a transaction returns %v, %w", r, err)
+		r, err := kvOf(m).Txn(c.Context(), writeAndRead(q))
+		if err != nil || string(r.Responses[1].GetResponseRange().Kvs[0].Value) != oldValue(0) {
+			return fmt.Errorf("a transaction returns %v, %w", r, err)
+		}
 	}
 	w, err := pb.NewWatchClient(m.Conn()).Watch(c.Context())
 	if err == nil {
@@ -117,13 +121,16 @@ func TestHistory_GivesWayOnAFullDisk(t *testing.T) {
 func TestHistory_HungFileStallsNoLease(t *testing.T) {
 	withOldValues(t, func(c *testbed.Cluster, m *testbed.Member, first int64) {
 		lease, all := m.Grant(2*time.Second), &pb.RangeRequest{Key: []byte("k"), RangeEnd: []byte("l"), Revision: first}
-		write := &pb.TxnRequest{Success: []*pb.RequestOp{
-			{Request: &pb.RequestOp_RequestPut{RequestPut: &pb.PutRequest{Key: []byte("other")}}},
-			{Request: &pb.RequestOp_RequestRange{RequestRange: all}}}}
 		readers := []func() error{
 			func() error { return readOldValues(c, m, first) },
 			func() error { _, err := kvOf(m).Range(c.Context(), sortedAt(first)); return err },
-			func() error { _, err := kvOf(m).Txn(c.Context(), write); return err },
+			func() error { _, err := kvOf(m).Txn(c.Context(), writeAndRead(all)); return err },
+			func() error {
+				q := sortedAt(first + 1)
+				q.Key, q.Limit = []byte("a"), 1
+				_, err := kvOf(m).Txn(c.Context(), writeAndRead(q))
+				return err
+			},
 			func() error {
 				_, err := pb.NewMaintenanceClient(m.Conn()).HashKV(c.Context(), &pb.HashKVRequest{Revision: first})
 				return err

@@ -119,3 +119,15 @@ func (s *Service) load(ctx context.Context, res *store.Result, h *requestHold) e
 	}
 	return resultError(s.loadValues(ctx, res))
 }
+
+// sortResult sorts the ranges that a write has left unsorted, since they need the values of the history.
+func (s *Service) sortResult(ctx context.Context, res *store.Result) error {
+	if !res.Unsorted() {
+		return nil
+	}
+	if s.resultSorts.Acquire(ctx, 1) != nil {
+		return ErrResultDropped
+	}
+	defer s.resultSorts.Release(1)
+	return resultError(diskError(res.Sort()))
+}

@@ -82,6 +82,8 @@ type Service struct {
 	watches    *watch.Hub
 	pages      pageCounts
 	valueTurns *semaphore.Weighted // see inTurn
+	// resultSorts lets one result be sorted at a time. It is no part of valueTurns, for which some writes wait.
+	resultSorts *semaphore.Weighted
 
 	// HashKV and ViewValues load values without reserving memory, so each runs once at a time.
 	scanning, viewing sync.Mutex
@@ -93,6 +95,7 @@ type Service struct {
 // New returns a service, which needs Run and CheckLeader.
 func New(cfg Config) *Service {
 	s := &Service{cfg: cfg, outage: newOutage(), renewals: newRenewals(), valueTurns: semaphore.NewWeighted(valueTurns)}
+	s.resultSorts = semaphore.NewWeighted(1)
 	cfg.Node.View(func(sm host.StateMachine) { s.room, s.operations = &sm.(*Machine).room, &sm.(*Machine).operations })
 	cfg.Node.View(func(sm host.StateMachine) { s.memory, s.disk = &sm.(*Machine).memory, sm.(*Machine).disk })
 	cfg.Node.View(func(sm host.StateMachine) { s.auth, s.expirer = &sm.(*Machine).auth, sm.(*Machine).expirer })

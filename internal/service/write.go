@@ -102,6 +102,9 @@ func (s *Service) replicate(ctx context.Context, command []byte, growth capacity
 	if answer.Err != nil {
 		return nil, 0, answer.Err
 	}
+	if err := s.sortResult(ctx, answer); err != nil {
+		return nil, 0, err
+	}
 	return answer, res.Term, s.load(context.WithoutCancel(ctx), answer, &hold)
 }
 

@@ -157,7 +157,7 @@ func (s *Store) forgetLost() {
 // checkSort returns an error if a range within a transaction sorts by a value that cannot be read. Whether
 // a value is lost counts on all replicas, but only one that needs the result reads the values.
 func (s *Store) checkSort(r *Range, cost *txnCost) (lost error) {
-	reads := s.applying && s.spill != nil && cost.room.left >= 0
+	reads := s.applying && s.spill != nil && cost.room.left >= 0 && !s.sortsLater(r)
 	if r.SortTarget != SortByValue || r.CountOnly || len(r.End) == 0 || s.lost == nil && !reads {
 		return nil
 	}

@@ -28,6 +28,8 @@ type TxnResult struct {
 	Revision  Revision // 0 in an inner transaction, as in etcd
 	Succeeded bool     // all compares were true, and Then was executed
 	Responses []Result // one for each Op of the executed branch
+
+	later *laterSorts // nil unless it is Unsorted
 }
 
 // A CompactResult is the result of a Compact, a Raise, a Quota or an AuthChange.

@@ -32,11 +32,14 @@ func (s *Store) applyTxn(t *Txn, room *resultRoom, size int) (TxnResult, error) 
 // to be undone.
 func (s *Store) runTxn(t *Txn, room *resultRoom, size int) (TxnResult, error) {
 	cost := s.newTxnCost(t, *room)
-	c := s.choose(t, cost)
-	if err := s.checkOps(&c, cost); err == ErrTxnCost {
-		return TxnResult{}, cmp.Or(cost.err, cost.guessed, err)
-	} else if err != nil || cost.err != nil {
-		return TxnResult{}, cmp.Or(cost.err, err)
+	c, err := s.plan(t, cost)
+	if err == nil && cost.left < cost.unsorted { // only the order of old values tells whether it costs too much
+		cost = s.newTxnCost(t, *room)
+		cost.exact = true
+		c, err = s.plan(t, cost)
+	}
+	if err != nil {
+		return TxnResult{}, err
 	}
 	w := s.newWriter()
 	w.size, *room = size, cost.room
@@ -45,7 +48,21 @@ func (s *Store) runTxn(t *Txn, room *resultRoom, size int) (TxnResult, error) {
 	if w.changed { // a read must not even store the same number, since other reads may run
 		w.commit()
 	}
+	if w.sorts != nil {
+		res.later = &laterSorts{s.Clone(), w.sorts}
+		res.later.store.applying = false
+	}
 	return res, w.err
+}
+
+// plan chooses the branches of a transaction, and checks their operations.
+func (s *Store) plan(t *Txn, cost *txnCost) (choice, error) {
+	c := s.choose(t, cost)
+	err := s.checkOps(&c, cost)
+	if err == ErrTxnCost {
+		return c, cmp.Or(cost.err, cost.guessed, err)
+	}
+	return c, cmp.Or(cost.err, err)
 }
 
 // A choice is a transaction with its chosen branch.
@@ -247,6 +264,10 @@ func (w *writer) execute(c *choice, room *resultRoom) TxnResult {
 		case KindRange:
 			if c.read != nil && c.read[i] != nil {
 				r.Range = *c.read[i]
+				continue
+			}
+			if w.s.sortsLater(o.Range) {
+				w.readLater(*o.Range, &r.Range, room)
 				continue
 			}
 			var err error

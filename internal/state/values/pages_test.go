@@ -41,6 +41,9 @@ func newPaged(t *testing.T, budget int64) *paged {
 func (m *paged) both(c store.Command) {
 	m.t.Helper()
 	got, want := m.store.Execute(&c), m.twin.Execute(&c)
+	if got.Unsorted() {
+		m.ok(got.Sort())
+	}
 	for kv := range got.Versions {
 		m.ok(kv.Load(m.Disk))
 	}
@@ -118,7 +121,10 @@ func TestPages_ChangeNoResult(t *testing.T) {
 			case n < 70:
 				q := &store.Range{Key: []byte("k"), End: []byte("l"), Revision: past(), SortOrder: store.SortDescend}
 				q.SortTarget = []store.SortTarget{store.SortByKey, store.SortByMod, store.SortByValue}[r.IntN(3)]
-				m.both(store.Command{Txn: &store.Txn{Then: []store.Op{{Put: put()}, {Range: q}}}})
+				q.SortOrder, q.Limit, q.KeysOnly = store.SortOrder(r.IntN(3)), r.Int64N(5), r.IntN(4) == 0
+				ops := []store.Op{{Put: put()}, {Range: q}, {Txn: &store.Txn{Then: []store.Op{{Range: q}}}}}
+				r.Shuffle(len(ops), reflect.Swapper(ops))
+				m.both(store.Command{Txn: &store.Txn{Then: ops, Large: r.IntN(2) == 0}})
 			}
 			m.ok(m.TendPages())
 		}
@@ -162,6 +168,56 @@ func TestPages_OnlyLoadsAndTendingUseTheDisk(t *testing.T) {
 	m.ok(m.store.Changes(2, func(c store.Change) bool { m.store.Previous(c); return true }))
 	if m.compact(); used != 0 || !old.Paged() {
 		t.Errorf("%d operations; the value is paged: %v", used, old.Paged())
+	}
+}
+
+// sortsOf returns a transaction that puts a key, and reads the greatest value of a revision some times.
+func sortsOf(at store.Revision, times int, large bool) store.Command {
+	q := &store.Range{Key: []byte("k"), End: []byte("l"), Revision: at, Limit: 1}
+	q.SortTarget, q.SortOrder = store.SortByValue, store.SortDescend
+	ops := append(slices.Repeat([]store.Op{{Range: q}}, times), store.Op{Put: &store.Put{Key: []byte("other")}})
+	return store.Command{Txn: &store.Txn{Then: ops, Large: large}}
+}
+
+// Goal: a command that sorts the past by value leaves that to its caller, who may be overtaken by a compaction.
+func TestPages_CommandLeavesItsSortToTheCaller(t *testing.T) {
+	for _, large := range []bool{false, true} {
+		m, used, c := newPaged(t, 1<<30), 0, sortsOf(15, 2, large)
+		m.overwrite(300, 100)
+		m.ok(m.TendPages())
+		m.fs.Fail = func(wal.Op, string, int64) error { used++; return nil }
+		m.store.Replay(store.EncodeTxn(nil, c.Txn))
+		res := m.store.Execute(&c)
+		for m.compact(); m.store.Sweep(1000); {
+		}
+		if used != 0 || !res.Unsorted() {
+			t.Fatalf("large %v: %d operations on the file, and the error %v", large, used, res.Err)
+		}
+		m.ok(res.Sort())
+		if kvs := res.Txn.Responses[1].Range.KVs; len(kvs) != 1 || kvs[0].ModRevision != 15 {
+			t.Errorf("large %v: it returns %v", large, kvs)
+		}
+	}
+}
+
+// Goal: a member with a file refuses the same transactions for their cost as one without. Method: more and more
+// sorts, whose answer is the smallest of values that differ in size.
+func TestPages_SortsCostTheSame(t *testing.T) {
+	const big = 1 << 20
+	m, refused := newPaged(t, 1<<30), 0
+	for range 2 {
+		m.both(store.Command{Put: &store.Put{Key: []byte("k0"), Value: make([]byte, big)}})
+		m.both(store.Command{Put: &store.Put{Key: []byte("k1"), Value: bytes.Repeat([]byte("z"), big/2)}})
+	}
+	m.ok(m.TendPages())
+	for times := 15; times < 21; times++ {
+		before := m.store.Revision()
+		if m.both(sortsOf(3, times, true)); m.store.Revision() == before {
+			refused++
+		}
+	}
+	if refused == 0 || refused > 4 {
+		t.Errorf("%d were refused", refused)
 	}
 }
 
