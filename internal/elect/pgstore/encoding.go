@@ -45,6 +45,8 @@ func (s statement) size() (bytes int) {
 			bytes += len(p)
 		case text:
 			bytes += len(p)
+		case []string:
+			bytes += len(strings.Join(p, ""))
 		default:
 			bytes += 8
 		}

@@ -77,7 +77,7 @@ func TestTerms_EndWithTheirJobs(t *testing.T) {
 	}
 	isHeld := func(s server, u *user, r election.Request) {
 		r.Lease, r.Reason = u.id, "failed"
-		s.sql(bindKey(sqlRemove, r, ending{date: table.Micros(time.Now().Add(-ago).UnixMicro()), ago: 1}).String())
+		s.sql(bindRemoval(r, ending{date: table.Micros(time.Now().Add(-ago).UnixMicro()), ago: 1}).String())
 	}
 	const releasedRedate = `update veche set dated = ` + date + `, place = null where ` + isLease + ` and dated = $2`
 	for name, x := range map[string]struct {
