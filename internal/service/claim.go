@@ -130,7 +130,7 @@ func (c *claim) join(ctx context.Context, value []byte) (holds bool, err error) 
 		}
 		old := res.Responses[0].Range.KVs[0]
 		c.created = old.CreateRevision
-		if bytes.Equal(old.Value, value) && c.settled(old.ModRevision) {
+		if bytes.Equal(old.Bytes(), value) && c.settled(old.ModRevision) {
 			return true, nil
 		}
 		if ctx.Err() != nil {

@@ -48,7 +48,7 @@ func (s *Service) HashKV(ctx context.Context, at store.Revision) (KeysHash, erro
 				}
 				sum.Write(b[:])
 				sum.Write(kv.Key)
-				sum.Write(kv.Value)
+				sum.Write(kv.Bytes())
 				size += len(b) + len(kv.Key) + len(kv.Value)
 				return true
 			})

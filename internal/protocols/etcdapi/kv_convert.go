@@ -156,18 +156,10 @@ func fromKV(kv *store.KeyValue) *mvccpb.KeyValue {
 }
 
 func setKV(to *mvccpb.KeyValue, kv *store.KeyValue) *mvccpb.KeyValue {
-	to.Key, to.Value = kv.Key, valueOf(kv)
+	to.Key, to.Value = kv.Key, kv.Bytes()
 	to.CreateRevision, to.ModRevision = int64(kv.CreateRevision), int64(kv.ModRevision)
 	to.Version, to.Lease = kv.Version, int64(kv.Lease)
 	return to
-}
-
-// valueOf returns the value of a version. It is better to fail a request than to answer it with an empty value.
-func valueOf(kv *store.KeyValue) []byte {
-	if kv.OnDisk() {
-		panic("etcdapi: a value was not loaded")
-	}
-	return kv.Value
 }
 
 func fromKVs(kvs []store.KeyValue) []*mvccpb.KeyValue {

@@ -81,7 +81,7 @@ func appendKVWith(b []byte, field protowire.Number, kv *store.KeyValue, appendVa
 	b = appendNumber(b, fieldCreate, int64(kv.CreateRevision))
 	b = appendNumber(b, fieldMod, int64(kv.ModRevision))
 	b = appendNumber(b, fieldVersion, kv.Version)
-	if value := valueOf(kv); len(value) > 0 {
+	if value := kv.Bytes(); len(value) > 0 {
 		b = appendValue(appendHead(b, fieldValue, len(value)), value)
 	}
 	return appendNumber(b, fieldLease, int64(kv.Lease))

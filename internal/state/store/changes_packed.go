@@ -12,14 +12,6 @@ const (
 	changeKept
 )
 
-// nameMark is the memory behind the Value of a KeyValue that stands for any version of its key.
-var nameMark [1]byte
-
-// nameOf returns such a KeyValue. None leaves this package.
-func nameOf(key []byte) KeyValue { return KeyValue{Key: key, Value: nameMark[:0]} }
-
-func (kv *KeyValue) named() bool { return cap(kv.Value) == 1 && &kv.Value[:1][0] == &nameMark[0] }
-
 // packedChanges are the changes of a piece.
 type packedChanges struct {
 	bytes  []byte

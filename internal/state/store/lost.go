@@ -48,7 +48,7 @@ func (e *LostError) Error() string {
 func (e *LostError) Unwrap() error { return ErrLost }
 
 // Key returns the key of the version.
-func (id ValueID) Key() []byte { return id[8 : len(id)-stubSize] }
+func (id ValueID) Key() []byte { return id[8 : len(id)-idTail] }
 
 // String names the value in a message. It shortens a long key.
 func (id ValueID) String() string {

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"encoding/binary"
 	"runtime"
 	"slices"
 	"sort"
@@ -52,26 +51,16 @@ type shelfPage struct {
 	until Revision // the latest of its versions
 }
 
-// A pagedStub is the memory behind a Value that is only on a Pager's disk:
-//
-//	length 4 bytes · XXH64 8 · number of the page 8 · offset there 4
+// A pagedStub is the memory behind a Value of formPaged.
 type pagedStub struct {
-	bytes [pagedSize]byte
-	page  Page // a slice of bytes keeps it reachable
+	stubRoom
+	page Page // a slice of the room keeps it reachable
 }
-
-// shelved reports whether the Value is a stub that ends with an offset on the shelf. No such stub leaves this package.
-func (kv *KeyValue) shelved() bool { return len(kv.Value) == 0 && cap(kv.Value) == shelvedSize }
-
-// Paged reports whether the value is OnDisk with a Pager, and not with the large values.
-func (kv *KeyValue) Paged() bool { return len(kv.Value) == 0 && cap(kv.Value) == pagedSize }
 
 // readPaged returns the value of a version that is Paged.
 func (kv *KeyValue) readPaged(from Pager) ([]byte, error) {
-	stub := kv.Value[:pagedSize]
-	number, offset := binary.BigEndian.Uint64(stub[stubSize:]), binary.BigEndian.Uint32(stub[stubSize+8:])
-	value, err := from.ReadPage(number, int(offset), kv.id())
-	runtime.KeepAlive(&stub[0])
+	value, err := from.ReadPage(kv.stubPlace(), kv.pageOffset(), kv.id())
+	runtime.KeepAlive(kv.Value)
 	return value, err
 }
 
@@ -120,10 +109,10 @@ func (h *shelf) addPage(data []byte, until Revision) {
 // resolve gives a shelved version its value if that is in memory, and otherwise makes it Paged. kv must be the
 // caller's own.
 func (h *shelf) resolve(kv *KeyValue) {
-	if !packing || !kv.shelved() {
+	if !packing || kv.form() != formShelved {
 		return
 	}
-	at, size := int64(binary.BigEndian.Uint64(kv.Value[stubSize:lentSize])), kv.ValueSize()
+	at, size := int64(kv.stubPlace()), kv.ValueSize()
 	if at >= h.start {
 		kv.Value = h.tail[at-h.start:][:size:size]
 		return
@@ -134,10 +123,7 @@ func (h *shelf) resolve(kv *KeyValue) {
 		return
 	}
 	stub := &pagedStub{page: p.Page}
-	copy(stub.bytes[:], kv.Value[:stubSize])
-	binary.BigEndian.PutUint64(stub.bytes[stubSize:], p.Number())
-	binary.BigEndian.PutUint32(stub.bytes[stubSize+8:], uint32(at-p.start))
-	kv.Value = stub.bytes[:0]
+	kv.Value = stub.paged(size, kv.valueHash(), p.Number(), int(at-p.start))
 }
 
 // drop drops the pages whose versions have all ended up to a revision.
