@@ -1,5 +1,7 @@
 package store
 
+import "slices"
+
 // A full piece of the log is packed, so that it keeps no version in memory. It has for each change
 //
 //	the step of its revision · its kind · its key, as the difference to the one before
@@ -44,28 +46,54 @@ func (p *changePiece) pack() {
 }
 
 // open returns the changes of a piece.
-func (p *changePiece) open() []Change {
+func (p *changePiece) open() []Change { return p.between(0, forever) }
+
+// between returns the changes of a piece from one revision up to another.
+func (p *changePiece) between(from, upTo Revision) []Change {
 	if !packing || p.packed == nil {
-		return p.changes
+		return p.changes[position(p.changes, from):position(p.changes, upTo+1)]
 	}
-	changes, kvs := make([]Change, p.packed.count), make([]KeyValue, p.packed.count)
-	u, kept := unpacker(p.packed.bytes), p.packed.kept
-	var at Revision
-	var key, keys []byte
-	for i := range changes {
-		at += Revision(u.int())
-		switch u.int() {
-		case changeKept:
-			changes[i], kept = Change{at, kept[0]}, kept[1:]
+	var (
+		changes []Change
+		kvs     []KeyValue
+		keys    []byte
+		k       keyReader
+	)
+	u, kept, revision := unpacker(p.packed.bytes), p.packed.kept, Revision(0)
+	for at, left := 0, p.packed.count; left > 0; left-- {
+		step, next := u.int(at)
+		if revision, at = revision+Revision(step), next+1; revision > upTo {
+			break
+		}
+		var kv *KeyValue
+		if u[next] == changeKept {
+			kv, kept = kept[0], kept[1:]
+		} else {
+			at = k.nextKey(u, at)
+		}
+		if revision < from {
 			continue
-		case changePut:
-			kvs[i] = nameOf(nil)
 		}
-		if key = u.keyAfter(key); len(key) > cap(keys)-len(keys) {
-			keys = make([]byte, 0, len(key)*min(len(changes)-i, 64))
+		room := left // all of them, unless only some revisions are wanted
+		if upTo < p.packed.newest {
+			room = min(left, len(changes)+2)
 		}
-		keys = append(keys, key...)
-		kvs[i].Key, changes[i] = keys[len(keys)-len(key):len(keys):len(keys)], Change{at, &kvs[i]}
+		if kv == nil {
+			if len(kvs) == 0 {
+				kvs = make([]KeyValue, room)
+			}
+			if k.length > cap(keys)-len(keys) {
+				keys = make([]byte, 0, k.length*min(room, 64))
+			}
+			keys, kv, kvs = append(keys, k.key()...), &kvs[0], kvs[1:]
+			if kv.Key = slices.Clip(keys[len(keys)-k.length:]); u[next] == changePut {
+				*kv = nameOf(kv.Key)
+			}
+		}
+		if changes == nil {
+			changes = make([]Change, 0, room)
+		}
+		changes = append(changes, Change{revision, kv})
 	}
 	return changes
 }

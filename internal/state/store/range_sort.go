@@ -16,7 +16,7 @@ func (s *Store) first(in span, q *selection, r *Range, take int64) (found []*Key
 			found, last = found[:take], found[take-1]
 		}
 	}
-	w := walk{enter: q.meets, keep: q.has, yield: func(e record) bool {
+	w := walk{enter: q.meets, keep: q.has, at: q.at, yield: func(e record) bool {
 		if q.has(e) && (last == nil || r.less(e.kv, last)) {
 			if found = append(found, e.kv); int64(len(found))/2 >= take {
 				trim()

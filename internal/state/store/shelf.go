@@ -1,6 +1,8 @@
 package store
 
 import (
+	"bytes"
+	"cmp"
 	"runtime"
 	"slices"
 	"sort"
@@ -17,8 +19,10 @@ type Pager interface {
 	PageBytes() int
 	// PageOut takes some bytes, which do not change any more. It does not wait for a disk.
 	PageOut(data []byte) Page
-	// ReadPage returns the value at a place in a Page that is still reachable, or an error unless id matches it.
-	ReadPage(number uint64, offset int, id ValueID) ([]byte, error)
+	// ReadPage returns the value at a place in a Page that is still reachable, or an error unless it has an XXH64.
+	ReadPage(number uint64, offset, size int, hash uint64) ([]byte, error)
+	// PeekPage reads a part of such a Page in one go, and neither checks it nor reports an error.
+	PeekPage(number uint64, offset int, into []byte)
 }
 
 // A Page is freed once it is garbage.
@@ -35,21 +39,47 @@ type keptPage []byte
 func (keptPage) Number() uint64     { return 0 }
 func (p keptPage) InMemory() []byte { return p }
 
-// A shelf has values one after the other, in the order in which their versions were packed. It only grows at
-// the end, so that a copy shares all pages.
+// Watches read old values in order of time, and snapshots in order of keys. So the shelf has tiles, which suit both:
+//
+//	            lane 0   lane 1   …   keys →
+//	page 0    │ a a b  │ c d c  │ …
+//	page 1    │ b a    │ d c d  │ …
+//	time ↓
+//
+// A page has versions that have ended at about the same time, and a lane those of neighbouring keys. Only speed
+// depends on that. A value's place is pageLanes times its offset, plus its lane. That offset counts from the start of
+// its page as if no other lane preceded it, since those still grow when it is added.
+
+// A shelf has the values of packed versions. Its pages and lanes only grow at their ends, so that a copy shares them.
 type shelf struct {
 	pager Pager // may be nil
 	pages []shelfPage
-	tail  []byte   // follows the pages
-	start int64    // the offset of tail
-	until Revision // the latest of the versions in tail
+	start int64 // the offset after the pages
+
+	// The tail is the next page.
+	tail      [][]byte // its lanes, or nil
+	tailBytes int
+	until     Revision // the latest of its versions
 }
 
 type shelfPage struct {
 	Page
 	start int64
 	until Revision // the latest of its versions
+	size  int
+	lanes *[pageLanes]uint32 // where each begins, or nil if there is only one
 }
+
+// A keyShare is about which part of a tree's records is before a node, and which below it.
+type keyShare struct{ before, below float32 }
+
+// of returns the share of one of the node's children.
+func (s keyShare) of(i, children int) keyShare {
+	each := s.below / float32(children)
+	return keyShare{s.before + float32(i)*each, each}
+}
+
+func (s keyShare) lane() int { return min(int(s.before*pageLanes), pageLanes-1) }
 
 // A pagedStub is the memory behind a Value of formPaged.
 type pagedStub struct {
@@ -59,9 +89,22 @@ type pagedStub struct {
 
 // readPaged returns the value of a version that is Paged.
 func (kv *KeyValue) readPaged(from Pager) ([]byte, error) {
-	value, err := from.ReadPage(kv.stubPlace(), kv.pageOffset(), kv.id())
+	value, err := from.ReadPage(kv.stubPlace(), kv.pageOffset(), kv.ValueSize(), kv.valueHash())
 	runtime.KeepAlive(kv.Value)
 	return value, err
+}
+
+// OrderOnDisk orders versions like their values on disk.
+func OrderOnDisk(a, b *KeyValue) int {
+	switch fa, fb := a.form(), b.form(); {
+	case fa != fb:
+		return int(fa - fb)
+	case fa == formPaged:
+		return cmp.Or(cmp.Compare(a.stubPlace(), b.stubPlace()), a.pageOffset()-b.pageOffset())
+	case a.ModRevision != b.ModRevision:
+		return cmp.Compare(a.ModRevision, b.ModRevision)
+	}
+	return bytes.Compare(a.Key, b.Key)
 }
 
 // Pages reports whether a read of the past may return values that are Paged.
@@ -69,41 +112,81 @@ func (s *Store) Pages() bool { return s.past.shelf.pager != nil && len(s.past.sh
 
 func (h *shelf) clone() shelf {
 	c := *h
-	c.pages, c.tail = slices.Clip(c.pages), slices.Clip(c.tail)
+	c.pages, c.tail = slices.Clip(c.pages), slices.Clone(c.tail)
+	for i, lane := range c.tail {
+		c.tail[i] = slices.Clip(lane)
+	}
 	return c
 }
 
-// add adds the value of a version that has ended at a revision, and returns its offset.
-func (h *shelf) add(value []byte, until Revision) int64 {
-	full := pageBytes
+func (h *shelf) pageBytes() int {
 	if h.pager != nil {
-		full = h.pager.PageBytes()
+		return h.pager.PageBytes()
 	}
-	alone := len(value) > full/4 // it is not copied
-	if len(h.tail) > 0 && (alone || len(h.tail)+len(value) > full) {
-		if cap(h.tail)-len(h.tail) > len(h.tail)/4 {
-			h.tail = slices.Clone(h.tail)
-		}
-		h.addPage(h.tail, h.until)
-		if h.tail, h.until = nil, 0; !alone {
-			h.tail = make([]byte, 0, full)
-		}
-	}
-	at := h.start + int64(len(h.tail))
-	if alone {
-		h.addPage(value, until)
-	} else {
-		h.tail, h.until = append(h.tail, value...), max(h.until, until)
-	}
-	return at
+	return pageBytes
 }
 
-func (h *shelf) addPage(data []byte, until Revision) {
-	p := shelfPage{keptPage(data), h.start, until}
-	if h.pager != nil {
+// add adds the value of a version that has ended at a revision, and returns its place.
+func (h *shelf) add(value []byte, until Revision, lane int) int64 {
+	full := h.pageBytes()
+	alone := len(value) > full/4 // it is not copied
+	if h.tailBytes > 0 && (alone || h.tailBytes+len(value) > full) {
+		h.closeTail()
+	}
+	if alone {
+		return h.addAlone(value, until)
+	}
+	if h.tail == nil {
+		h.tail = make([][]byte, pageLanes)
+	}
+	if h.tail[lane] == nil && len(h.pages) > 0 { // a small store stays small
+		h.tail[lane] = make([]byte, 0, full/pageLanes*5/4)
+	}
+	place := (h.start+int64(len(h.tail[lane])))*pageLanes + int64(lane)
+	h.tail[lane], h.tailBytes, h.until = append(h.tail[lane], value...), h.tailBytes+len(value), max(h.until, until)
+	return place
+}
+
+// addAlone gives a value a page of its own, and returns its place. The tail must be empty.
+func (h *shelf) addAlone(value []byte, until Revision) int64 {
+	start := h.reserve(len(value))
+	h.addPage(value, shelfPage{start: start, until: until})
+	return start * pageLanes
+}
+
+func (h *shelf) closeTail() {
+	p, at := shelfPage{start: h.reserve(h.tailBytes), until: h.until, lanes: new([pageLanes]uint32)}, 0
+	for i, lane := range h.tail {
+		p.lanes[i], at = uint32(at), at+len(lane)
+	}
+	h.addPage(bytes.Join(h.tail, nil), p)
+	h.tail, h.tailBytes, h.until = nil, 0, 0
+}
+
+// reserve returns the start of a new page.
+func (h *shelf) reserve(size int) int64 {
+	h.start += int64(size)
+	return h.start - int64(size)
+}
+
+func (h *shelf) addPage(data []byte, p shelfPage) {
+	if p.Page, p.size = keptPage(data), len(data); h.pager != nil {
 		p.Page = h.pager.PageOut(data)
 	}
-	h.pages, h.start = append(h.pages, p), h.start+int64(len(data))
+	h.pages = append(h.pages, p)
+}
+
+// find returns the page of a shelved value and its offset there, or -1 and its offset in a lane of the tail.
+func (h *shelf) find(kv *KeyValue) (page, offset int) {
+	at, lane := int64(kv.stubPlace()/pageLanes), kv.stubPlace()%pageLanes
+	if at >= h.start {
+		return -1, int(at - h.start)
+	}
+	page = sort.Search(len(h.pages), func(i int) bool { return h.pages[i].start > at }) - 1
+	if p := &h.pages[page]; p.lanes != nil {
+		offset = int(p.lanes[lane])
+	}
+	return page, offset + int(at-h.pages[page].start)
 }
 
 // resolve gives a shelved version its value if that is in memory, and otherwise makes it Paged. kv must be the
@@ -112,24 +195,25 @@ func (h *shelf) resolve(kv *KeyValue) {
 	if !packing || kv.form() != formShelved {
 		return
 	}
-	at, size := int64(kv.stubPlace()), kv.ValueSize()
-	if at >= h.start {
-		kv.Value = h.tail[at-h.start:][:size:size]
+	page, offset := h.find(kv)
+	size := kv.ValueSize()
+	if page < 0 {
+		kv.Value = h.tail[kv.stubPlace()%pageLanes][offset:][:size:size]
 		return
 	}
-	p := &h.pages[sort.Search(len(h.pages), func(i int) bool { return h.pages[i].start > at })-1]
+	p := &h.pages[page]
 	if data := p.InMemory(); data != nil {
-		kv.Value = data[at-p.start:][:size:size]
+		kv.Value = data[offset:][:size:size]
 		return
 	}
 	stub := &pagedStub{page: p.Page}
-	kv.Value = stub.paged(size, kv.valueHash(), p.Number(), int(at-p.start))
+	kv.Value = stub.paged(size, kv.valueHash(), p.Number(), offset)
 }
 
 // drop drops the pages whose versions have all ended up to a revision.
 func (h *shelf) drop(upTo Revision) {
 	if h.until <= upTo {
-		h.start, h.tail = h.start+int64(len(h.tail)), nil
+		h.start, h.tail, h.tailBytes = h.start+int64(h.tailBytes), nil, 0
 	}
 	h.pages = slices.DeleteFunc(slices.Clone(h.pages), func(p shelfPage) bool { return p.until <= upTo })
 }

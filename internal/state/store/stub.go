@@ -22,7 +22,7 @@ const (
 	formStored form = 12
 	// formLent adds the ModRevision of an earlier version, under which the Values have it.
 	formLent = formStored + 8
-	// formShelved adds an offset on the shelf, and a spare byte. None leaves this package.
+	// formShelved adds a place on the shelf, and a spare byte. None leaves this package.
 	formShelved = formLent + 1
 	// formPaged adds the number of a Pager's page, and the offset there in 4 bytes.
 	formPaged = formLent + 4
@@ -72,7 +72,7 @@ func (kv *KeyValue) valueHash() uint64 {
 	return xxhash.Sum64(kv.Value)
 }
 
-// stubPlace returns the revision of formLent, the offset of formShelved, or the page of formPaged.
+// stubPlace returns the revision of formLent, the place of formShelved, or the page of formPaged.
 func (kv *KeyValue) stubPlace() uint64 { return binary.BigEndian.Uint64(kv.Value[formStored:formLent]) }
 
 // pageOffset returns the offset of formPaged.
@@ -106,12 +106,4 @@ func (r *stubRoom) placed(f form, size int, hash, place uint64) []byte {
 func (r *stubRoom) paged(size int, hash, page uint64, offset int) []byte {
 	binary.BigEndian.PutUint32(r[formLent:], uint32(offset))
 	return r.placed(formPaged, size, hash, page)
-}
-
-// copyOf returns the Value of a version, with a stub copied into r.
-func (r *stubRoom) copyOf(kv *KeyValue) []byte {
-	if f := kv.form(); f >= formStored {
-		return r[:0:copy(r[:], kv.Value[:f])]
-	}
-	return kv.Value
 }

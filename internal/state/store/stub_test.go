@@ -11,7 +11,7 @@ func TestStub_IsNoValue(t *testing.T) {
 		formPaged:   new(stubRoom).paged(300, 7, 1, 2),
 	} {
 		func() {
-			kv := &KeyValue{Value: new(stubRoom).copyOf(&KeyValue{Value: value})}
+			kv := &KeyValue{Value: value}
 			if kv.form() != want || !kv.OnDisk() || kv.ValueSize() != 300 || kv.valueHash() != 7 {
 				t.Errorf("the form %d has become %d, with %d bytes", want, kv.form(), kv.ValueSize())
 			}

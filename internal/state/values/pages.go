@@ -92,7 +92,10 @@ func (p *page) InMemory() []byte { return p.place.Load().data }
 
 // NewPages returns Pages for a data directory that keep some recent bytes in memory. They keep all until AllowPages.
 func NewPages(fs wal.FS, dir string, recent int64) *Pages {
-	return &Pages{fs: fs, dir: dir, recent: recent, wake: make(chan struct{}, 1), all: map[uint64]weak.Pointer[page]{}}
+	return &Pages{
+		fs: fs, dir: dir, recent: recent, wake: make(chan struct{}, 1), all: map[uint64]weak.Pointer[page]{},
+		ahead: readAhead{most: int(max(aheadFactor*recent/aheadBlockBytes, aheadBlocksMin))},
+	}
 }
 
 // PageTo makes the Disk a store.Pager. Call it before the Disk is used.
@@ -128,17 +131,20 @@ func (d *Disk) PageOut(data []byte) store.Page {
 }
 
 // ReadPage implements store.Pager. After an error the member must stop, and its restart rebuilds the pages.
-func (d *Disk) ReadPage(number uint64, offset int, id store.ValueID) ([]byte, error) {
-	p, size := d.pages.get(number), id.Size()
+func (d *Disk) ReadPage(number uint64, offset, size int, hash uint64) ([]byte, error) {
+	if value := d.pages.ahead.cached(number, offset, size); value != nil && xxhash.Sum64(value) == hash {
+		return value, nil
+	}
+	p := d.pages.get(number)
 	for {
 		at := p.place.Load()
 		if at.data != nil {
 			return at.data[offset:][:size:size], nil
 		}
-		if value := d.pages.ahead.find(p, at, offset, size); id.Matches(value) {
+		if value := d.pages.ahead.missed(p, at, offset, size); value != nil && xxhash.Sum64(value) == hash {
 			return value, nil
 		}
-		value, err := at.read(offset, size, id.Hash())
+		value, err := at.read(offset, size, hash)
 		switch {
 		case err == nil:
 			return value, nil
@@ -147,6 +153,13 @@ func (d *Disk) ReadPage(number uint64, offset int, id store.ValueID) ([]byte, er
 		case p.place.Load() == at: // else it has moved meanwhile
 			return nil, d.check(err)
 		}
+	}
+}
+
+// PeekPage implements store.Pager.
+func (d *Disk) PeekPage(number uint64, offset int, into []byte) {
+	if at := d.pages.get(number).place.Load(); at.file != nil {
+		_, _ = at.file.ReadAt(into, at.offset+int64(offset)) // ReadPage follows for a value that is wrong
 	}
 }
 

@@ -1,59 +1,94 @@
 package values
 
-import "sync"
-
-// A watch or a list reads old values in about the order of the file, and a snapshot reads them all over it. So a block
-// is read as a whole only when a second value is wanted from it soon after the first.
-const (
-	aheadBlocks     = 8
-	aheadBlockBytes = 16 << 10
+import (
+	"bytes"
+	"sync"
 )
 
-// readAhead has the blocks from which values were read last.
+// A watch or a list reads many values from a few neighbouring pages, and other reads take one from anywhere. So a block
+// is read as a whole only when a second value is wanted from it soon after the first.
+const (
+	aheadBlockBytes = 16 << 10
+	// The blocks may have aheadFactor times the bytes of the pages that stay in memory.
+	aheadFactor    = 4
+	aheadBlocksMin = 8
+)
+
+// readAhead has the blocks from which values were read last. What it returns may be damaged.
 type readAhead struct {
-	mu     sync.Mutex // guards: the rest
-	blocks [aheadBlocks]aheadBlock
-	next   int // the one to be replaced
+	most int
+
+	mu     sync.Mutex         // guards: the rest, and the bytes of the blocks
+	blocks map[blockID][]byte // nil after the first value
+	order  []blockID          // of their coming, as a ring
+	next   int                // the one to be replaced
+	spare  []byte             // the memory of the latest that was
 }
 
-type aheadBlock struct {
+type blockID struct {
 	page  uint64
-	start int    // in the page
-	data  []byte // nil after the first value; never changed
-	used  bool
+	start int
 }
 
-// find returns some bytes of a page in a file, or nil if the caller is to read them. They may be damaged.
-func (r *readAhead) find(p *page, at *pagePlace, offset, size int) []byte {
+// blockOf returns the block in which some bytes of a page begin, and whether they end there too.
+func blockOf(page uint64, offset, size int) (_ blockID, within bool) {
 	start := offset / aheadBlockBytes * aheadBlockBytes
-	if offset+size > start+aheadBlockBytes {
-		return nil
-	}
-	slot, data := r.note(p.number, start)
-	if slot == nil {
-		return nil
-	}
-	if data == nil {
-		data = make([]byte, min(aheadBlockBytes, int(p.size)-start))
-		if n, _ := at.file.ReadAt(data, at.offset+int64(start)); n < len(data) {
-			return nil
-		}
-		r.mu.Lock()
-		*slot = aheadBlock{p.number, start, data, true}
-		r.mu.Unlock()
-	}
-	return append(make([]byte, 0, size), data[offset-start:][:size]...)
+	return blockID{page, start}, offset+size <= start+aheadBlockBytes
 }
 
-// note returns the slot of a block and its data. If it has none yet, note gives it one and returns nil.
-func (r *readAhead) note(page uint64, start int) (*aheadBlock, []byte) {
+// cached returns some bytes of a page if their block was read, or nil.
+func (r *readAhead) cached(page uint64, offset, size int) []byte {
+	id, within := blockOf(page, offset, size)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for i := range r.blocks {
-		if b := &r.blocks[i]; b.used && b.page == page && b.start == start {
-			return b, b.data
-		}
+	if data := r.blocks[id]; within && data != nil {
+		return append(make([]byte, 0, size), data[offset-id.start:][:size]...)
 	}
-	r.blocks[r.next], r.next = aheadBlock{page: page, start: start, used: true}, (r.next+1)%aheadBlocks
-	return nil, nil
+	return nil
+}
+
+// missed returns some bytes of a page in a file if their block is worth reading, or nil.
+func (r *readAhead) missed(p *page, at *pagePlace, offset, size int) []byte {
+	id, within := blockOf(p.number, offset, size)
+	if !within {
+		return nil
+	}
+	data := r.note(id)
+	if data == nil {
+		return nil
+	}
+	data = data[:min(aheadBlockBytes, int(p.size)-id.start)]
+	if n, _ := at.file.ReadAt(data, at.offset+int64(id.start)); n < len(data) {
+		return nil
+	}
+	value := bytes.Clone(data[offset-id.start:][:size])
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if _, still := r.blocks[id]; still {
+		r.blocks[id] = data
+	}
+	return value
+}
+
+// note records that a block is wanted. If it was before, note returns memory for it.
+func (r *readAhead) note(id blockID) (room []byte) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if _, known := r.blocks[id]; known {
+		if room, r.spare = r.spare, nil; room == nil {
+			room = make([]byte, aheadBlockBytes)
+		}
+		return room
+	}
+	if r.blocks == nil {
+		r.blocks, r.order = map[blockID][]byte{}, make([]blockID, r.most)
+	}
+	if oldest := r.order[r.next]; len(r.blocks) == r.most {
+		if data := r.blocks[oldest]; data != nil {
+			r.spare = data
+		}
+		delete(r.blocks, oldest)
+	}
+	r.blocks[id], r.order[r.next], r.next = nil, id, (r.next+1)%r.most
+	return nil
 }
