@@ -32,11 +32,11 @@
 // Leases end by the store's own clock, which replicated Ticks advance; see Ticker.
 //
 // The past and that log are mostly packed into bytes; see tree_packed.go and changes_packed.go. The values
-// of packed versions may leave memory, whatever their size; see shelf.go. Size still counts a version as
-// if it were not packed, since all replicas and releases must agree on it.
+// of packed versions may leave memory, whatever their size; see shelf.go and range_sort_later.go. Size still
+// counts a version as if it were not packed, since all replicas and releases must agree on it.
 //
 // Large values may be on a disk that the caller provides; see values.go and checkpoint.go. lost.go has the
-// rules for damaged ones.
+// rules for damaged ones, and stub.go the forms that stand in for a value.
 //
 // ZooKeeper's nodes are beside the keys; see znodes.go.
 //

@@ -55,8 +55,8 @@ func (c *shelfScan) flush(yield func(record) bool) bool {
 	c.values = slices.Grow(c.values[:0], c.bytes-len(c.records)*recordOverhead)
 	slices.SortFunc(c.reads, func(a, b shelfRead) int { return int(cmp.Or(a.page-b.page, a.offset-b.offset)) })
 	for rest := c.reads; len(rest) > 0; {
-		n, whole := 1, !c.seen[rest[0].page]
-		for n < len(rest) && rest[n].page == rest[0].page && (whole || int(rest[n].offset)-rest[n-1].end() <= scanGapMax) {
+		n, page := 1, rest[0].page
+		for n < len(rest) && rest[n].page == page && (!c.seen[page] || int(rest[n].offset)-rest[n-1].end() <= scanGapMax) {
 			n++
 		}
 		c.read(rest[:n])
