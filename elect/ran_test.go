@@ -22,8 +22,8 @@ func play(t *testing.T, call string, elected bool, job lockJob) (result error) {
 			cfg:     &Config{Logger: slog.New(slog.DiscardHandler), Overdue: func() {}},
 			entries: map[string]*entry{}, closing: t.Context(), taken: make(chan struct{}),
 		}
-		l := &link{process: &process{closed: true}, steward: s, alarm: time.NewTimer(time.Hour), puts: map[string]chan<- error{}}
-		s.link = l
+		l := &link{process: &process{closed: true}, steward: s, alarm: time.NewTimer(time.Hour)}
+		s.link, l.puts = l, map[string]chan<- error{}
 		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		calls := map[string]func(context.Context, string, lockJob, ...Option) error{

@@ -138,6 +138,20 @@ func TestOncePer_StoppedRunFails(t *testing.T) {
 	s.mustHaveRun("deaf", 1, ", done")
 }
 
+// Goal: a signal does not fail a run that has finished, and has left only a daemon.
+func TestOncePer_SignalAfterTheWorkFailsNoRun(t *testing.T) {
+	s := newShell(t, 1, testbed.Options{})
+	p := s.cron("job", "setsid sh -c 'echo detached; exec tail -f /dev/null' & read -r _; echo ends",
+		"--stop-timeout=10m")
+	p.Out.Expect("detached")
+	p.Say("")
+	p.Out.Expect("ends")
+	<-time.After(3 * time.Second) // a run that has only just ended may have got the signal too
+	p.Signal(syscall.SIGINT)
+	p.MustExit(0)
+	s.mustHaveRun("job", 1, ", done")
+}
+
 // Goal: a start in the hour before the last keeps the last one from running the next period.
 // Method: the period ends in an hour and a half, and two zones are one and two hours ahead of their winter.
 func TestOncePer_HourlyLineRunsOnceADay(t *testing.T) {

@@ -91,7 +91,7 @@ func (e *explorer) expand(w world) {
 	}
 }
 
-// write applies an amendment. If its answer is lost, the start sends it again, and the first may be applied at any time.
+// write applies an amendment. If its answer is lost, the start sends it again, and the first may arrive at any time.
 func (e *explorer) write(w world, k int, what string, amendment Amendment, then func(*world, *actor)) {
 	e.visit(w, k, what, func(w *world, a *actor) { w.key = applied(w.key, amendment); then(w, a) })
 	if w.faults > 0 && w.copy.Value == "" {
@@ -156,7 +156,8 @@ func (e *explorer) hold(w world, k int) {
 		return
 	case a.stage == queued && a.old:
 		e.visit(w, k, "runs as c856d24b", func(w *world, a *actor) {
-			a.aside = Amendment{strings.TrimSuffix(running.Value, open), strings.TrimSuffix(a.claim.text, ")"), a.claim.text + "!"}
+			text := a.claim.text
+			a.aside = Amendment{strings.TrimSuffix(running.Value, open), strings.TrimSuffix(text, ")"), text + "!"}
 			w.begin(a)
 		})
 	case a.stage == queued:
