@@ -4,6 +4,7 @@
 %% A child that stops because it is idle would drop them with its mailbox. The sender cannot wait for that as a caller
 %% does, since the child may be waiting for the sender. So the shard sends a system message ahead of each cast, and
 %% keeps the cast until that is answered. What an idle child leaves goes to the key's next one, in the same order.
+%% If that one reads none of them, they are dropped, or a child that always stops at once would be started for ever.
 -module(veche_casts).
 
 -export([new/0, send/3, read/2, exited/4, is_waiting/2, hand_on/3, drop/2, waiting/1]).
@@ -16,7 +17,9 @@
 -record(casts, {
     unread = #{} :: #{pid() => {pos_integer(), queue:queue(term())}},
     %% Those that wait for the next child of their key.
-    left = #{} :: #{term() => [term(), ...]}
+    left = #{} :: #{term() => [term(), ...]},
+    %% The children that have been handed such casts, and have read none yet.
+    heirs = #{} :: #{pid() => []}
 }).
 
 -opaque t() :: #casts{}.
@@ -39,22 +42,25 @@ pass(Child, Request, #casts{unread = Unread} = C) ->
     C#casts{unread = Unread#{Child => {Count + 1, queue:in(Request, Queue)}}}.
 
 -spec read(Child :: pid(), t()) -> t().
-read(Child, #casts{unread = Unread} = C) ->
+read(Child, #casts{unread = Unread, heirs = Heirs} = Casts) ->
+    C = Casts#casts{heirs = maps:remove(Child, Heirs)},
     case Unread of
         #{Child := {Count, Queue}} when Count > 1 -> C#casts{unread = Unread#{Child := {Count - 1, queue:drop(Queue)}}};
         #{} -> C#casts{unread = maps:remove(Child, Unread)}
     end.
 
 %% @doc After another exit than the idle one, the casts are lost, as those of any server are.
--spec exited(Key :: term(), Child :: pid(), Reason :: term(), t()) -> t().
+-spec exited(Key :: term(), Child :: pid(), Reason :: term(), t()) -> {ok | dropped, t()}.
+exited(_Key, Child, _Reason, #casts{unread = Unread, heirs = Heirs} = C) when is_map_key(Child, Heirs) ->
+    {dropped, C#casts{unread = maps:remove(Child, Unread), heirs = maps:remove(Child, Heirs)}};
 exited(Key, Child, Reason, #casts{left = Left} = C) ->
     case maps:take(Child, C#casts.unread) of
         {{_, Queue}, Unread} when Reason =:= {shutdown, idle} ->
-            #casts{unread = Unread, left = Left#{Key => maps:get(Key, Left, []) ++ queue:to_list(Queue)}};
+            {ok, C#casts{unread = Unread, left = Left#{Key => maps:get(Key, Left, []) ++ queue:to_list(Queue)}}};
         {_, Unread} ->
-            C#casts{unread = Unread};
+            {ok, C#casts{unread = Unread}};
         error ->
-            C
+            {ok, C}
     end.
 
 -spec is_waiting(Key :: term(), t()) -> boolean().
@@ -62,8 +68,9 @@ is_waiting(Key, C) -> is_map_key(Key, C#casts.left).
 
 %% @doc Sends what waits for a key to its new child, if there is one.
 -spec hand_on(Key :: term(), pid() | undefined, t()) -> t().
-hand_on(Key, Child, #casts{left = Left} = C) when is_pid(Child), is_map_key(Key, Left) ->
-    lists:foldl(fun(Request, Acc) -> pass(Child, Request, Acc) end, drop(Key, C), map_get(Key, Left));
+hand_on(Key, Child, #casts{left = Left, heirs = Heirs} = C) when is_pid(Child), is_map_key(Key, Left) ->
+    Handed = drop(Key, C#casts{heirs = Heirs#{Child => []}}),
+    lists:foldl(fun(Request, Acc) -> pass(Child, Request, Acc) end, Handed, map_get(Key, Left));
 hand_on(_Key, _Child, C) ->
     C.
 

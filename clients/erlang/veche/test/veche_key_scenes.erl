@@ -56,11 +56,12 @@ crossing() ->
         [child, worker]
     ).
 
-%% Goal: the log tells of casts that an idle child has left, if the next one cannot start or the shard ends.
+%% Goal: the log tells of casts that an idle child has left, if the next one cannot start or stops at once, or if
+%% the shard ends.
 -spec dropped() -> ok.
 dropped() ->
     Linger = lingerer(self()),
-    Work = fun(start, Key) -> ok = persistent_term:get(Key, ok); (stop, Key) -> Linger(stop, Key) end,
+    Work = fun(start, Key) -> (persistent_term:get(Key, fun erlang:self/0))(); (stop, Key) -> Linger(stop, Key) end,
     run(#{on_demand => true}, #{}, Work),
     Cross = fun(Key) ->
         Old = await(Key),
@@ -70,9 +71,16 @@ dropped() ->
         Old
     end,
     Broken = Cross(broken),
-    persistent_term:put(broken, error),
+    persistent_term:put(broken, fun() -> exit(broken) end),
     Broken ! go,
     ?await(#{event := casts_dropped, key := broken}),
+    Brief = Cross(brief),
+    persistent_term:put(brief, fun() -> self() ! timeout end),
+    Brief ! go,
+    {stopping, Next} = ?await({stopping, _}),
+    until(fun() -> lists:keymember('$gen_cast', 1, element(2, process_info(Next, messages))) end),
+    Next ! go,
+    ?await(#{event := casts_dropped, key := brief}),
     Moved = Cross(moved),
     spawn_link(fun veche_tenant:stop/0),
     until(fun() -> lists:keymember('EXIT', 1, element(2, process_info(Moved, messages))) end),
