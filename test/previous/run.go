@@ -60,11 +60,16 @@ func (t test) run(ctx context.Context, limit limits, parallel func()) outcome {
 	if slices.Contains(t.listed, t.name) {
 		return t.runPart(ctx, limit.listed, parallel, "-test.run="+pattern(t.name))
 	}
+	var running sync.WaitGroup
+	parts := make([]outcome, len(t.listed))
+	for k, subtest := range t.listed {
+		running.Go(func() { parts[k] = t.runPart(ctx, limit.listed, parallel, "-test.run="+pattern(subtest)) })
+	}
 	o := t.runPart(ctx, limit.usual, parallel, "-test.run="+pattern(t.name), "-test.skip="+pattern(t.listed...))
-	for _, subtest := range t.listed {
-		part := t.runPart(ctx, limit.listed, parallel, "-test.run="+pattern(subtest))
-		if o.took, o.output = o.took+part.took, append(o.output, part.output...); len(part.failed) > 0 {
-			o.failed = append(o.failed, subtest)
+	running.Wait()
+	for k, part := range parts {
+		if o.took, o.output = max(o.took, part.took), append(o.output, part.output...); len(part.failed) > 0 {
+			o.failed = append(o.failed, t.listed[k])
 		}
 	}
 	return o
