@@ -6,6 +6,7 @@ import (
 	_ "embed"
 	"fmt"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -61,9 +62,34 @@ func (w *witness) check(view string) {
 	}
 }
 
-// Goal: no view calls a moment healthy at which there was no quorum for 3 s. Method: kill and restart a majority,
-// while a reader opens, reloads, leaves, pauses and saves the page at random times. After each act, every moment of
-// the page is visited, and at the end every moment of each recording.
+// checkElections fails unless each long election on the page has begun with the outage before it. An outage that a
+// server has outlived must have one.
+func (w *witness) checkElections(survived bool) {
+	w.b.t.Helper()
+	last, found := w.outages[len(w.outages)-1], false
+	rows := js[[][]string](w.b, `[...document.querySelectorAll("#elections li")].map(e => [...e.children].map(c => c.textContent))`)
+	for _, row := range rows {
+		took := regexp.MustCompile(`, ([\d.]+ m?s) after`).FindStringSubmatch(row[1])
+		won, err := time.Parse("2006-01-02 15:04:05.000 -07:00", row[0])
+		if testenv.Check(w.b.t, err); took == nil {
+			continue
+		}
+		d, err := time.ParseDuration(strings.ReplaceAll(took[1], " ", ""))
+		testenv.Check(w.b.t, err)
+		began := func(o outage) bool { return won.After(o.to) && won.Add(-d).Sub(o.from).Abs() < staleMax }
+		if found = found || began(last); d > readyMax && !slices.ContainsFunc(w.outages, began) {
+			w.b.t.Errorf("%q fits none of the outages %v", row, w.outages)
+		}
+	}
+	if survived && !found {
+		w.b.t.Errorf("the outage %v is none of the elections %q", last, rows)
+	}
+}
+
+// Goal: no view calls a moment healthy at which there was no quorum for 3 s, and each election shows its true
+// length. Method: kill and restart a majority, twice for more than a minute, while a reader opens, reloads, leaves,
+// pauses and saves the page at random times. After each act, every moment of the page is visited, and at the end every
+// moment of each recording.
 func TestDashboard_CallsNoOutageHealthy(t *testing.T) {
 	const rounds, acts = 3, 4
 	dice := rand.New(rand.NewPCG(testenv.Seed(t), 0))
@@ -102,7 +128,10 @@ func TestDashboard_CallsNoOutageHealthy(t *testing.T) {
 			here = c.Members[k]
 			b.visit("http://" + here.HTTPAddr() + "/")
 			b.awaitHealth("good")
-			w.check("a new page at " + here.Name)
+			if w.check("a new page at " + here.Name); len(w.outages) > 0 {
+				b.mustSay("#elections", "(?s)^[^\n]*\\s*"+leader.Name+" became")
+				w.checkElections(len(w.outages)%3 != 0)
+			}
 		}
 		return leader
 	}
@@ -113,7 +142,9 @@ func TestDashboard_CallsNoOutageHealthy(t *testing.T) {
 			m.Kill()
 		}
 		w.begin()
-		read()
+		if read(); len(victims) < members {
+			c.Pass(time.Minute)
+		}
 		w.end()
 		for _, m := range victims {
 			m.Start()

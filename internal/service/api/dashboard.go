@@ -73,6 +73,8 @@ type EventReport struct {
 	Term   uint64    `json:"term,omitempty"`
 	Index  uint64    `json:"index,omitempty"`
 	Text   string    `json:"text"` // an English sentence
+	// Repeat marks a step of a pre-vote that has occurred before. Only the newest of those are kept.
+	Repeat bool `json:"repeat,omitempty"`
 }
 
 // LeasesReport is what clients hold by their leases.
@@ -84,6 +86,8 @@ type LeasesReport struct {
 	QueuesCut bool          `json:"queues_cut,omitempty"`
 	// MasterChanges are the last changes of master, the newest first.
 	MasterChanges []MasterChange `json:"master_changes,omitempty"`
+	// Vacant has the last end of a term for the elections that have no master, the unplanned ones first.
+	Vacant []MasterChange `json:"vacant,omitempty"`
 }
 
 // QueueReport is a lock or an election, of the service, of veche elect or of etcd's own client.

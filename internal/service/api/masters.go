@@ -33,4 +33,5 @@ type MasterChange struct {
 	Reason    string `json:"reason,omitempty"`
 	Detail    string `json:"detail,omitempty"` // in English
 	Unplanned bool   `json:"unplanned,omitempty"`
+	TTLMS     int64  `json:"ttl_ms,omitempty"` // of the lease of From
 }

@@ -88,6 +88,7 @@ type memberView struct {
 type feedEvent struct {
 	number uint64
 	json   []byte
+	repeat bool
 }
 
 // gap represents events that the member no longer keeps.
@@ -273,21 +274,22 @@ func (d *Dashboard) poll(ctx context.Context, q pollRequest) {
 
 // addEvents adds the events of a look to those for readers.
 func (d *Dashboard) addEvents(s *memberView, r *api.LookReport) {
-	add := func(v any) {
+	add := func(v any, repeat bool) {
 		raw, err := json.Marshal(v)
 		if err != nil {
 			return // strings and numbers always marshal
 		}
 		d.lastEvent++
-		s.events = append(s.events, feedEvent{d.lastEvent, raw})
+		s.events = append(s.events, feedEvent{d.lastEvent, raw, repeat})
 	}
 	if r.Missed != 0 {
 		add(gap{ID: r.Last + "-gap", At: gapEnd(r), Kind: "gap", Node: api.Named{ID: s.member.ID, Name: s.member.Name},
-			Missed: r.Missed})
+			Missed: r.Missed}, false)
 	}
 	for _, e := range r.Events {
-		add(e)
+		add(e, e.Repeat)
 	}
+	s.events = foldRepeats(s.events, func(e feedEvent) bool { return e.repeat })
 	if over := len(s.events) - dashboardEventsMax; over > 0 {
 		s.events = append(s.events[:0:0], s.events[over:]...)
 	}

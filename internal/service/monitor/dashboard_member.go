@@ -56,7 +56,7 @@ func hideKeys(r *api.LookReport) {
 	for k := range r.Log {
 		r.Log[k].Key = ""
 	}
-	r.Queues, r.MasterChanges = nil, nil
+	r.Queues, r.MasterChanges, r.Vacant = nil, nil, nil
 }
 
 func verdictName(v raft.Verdict) string {
@@ -211,6 +211,7 @@ func fetchLook(ctx context.Context, tr http.RoundTripper, at *DashboardMember, a
 		return nil, errNotUnderstood
 	}
 	r.MasterChanges = r.MasterChanges[:min(len(r.MasterChanges), LookRowsMax)]
+	r.Vacant = r.Vacant[:min(len(r.Vacant), LookRowsMax)]
 	return &r, nil
 }
 

@@ -38,7 +38,7 @@ func eventReport(e Entry, names map[raft.NodeID]string) api.EventReport {
 	r := api.EventReport{
 		At: e.At.UTC().Truncate(time.Microsecond), Kind: e.Event.Kind.Word(), Reason: e.Event.Reason.Word(),
 		Node: api.Named{ID: api.ID(e.Event.Node), Name: api.CleanName(names[e.Event.Node])},
-		Term: uint64(e.Event.Term), Index: uint64(e.Event.Index), Text: Describe(e.Event, names),
+		Term: uint64(e.Event.Term), Index: uint64(e.Event.Index), Text: Describe(e.Event, names), Repeat: e.Repeat,
 	}
 	if e.Event.Peer != 0 {
 		r.Peer = &api.Named{ID: api.ID(e.Event.Peer), Name: api.CleanName(names[e.Event.Peer])}

@@ -3,6 +3,8 @@ package monitor
 import (
 	"crypto/rand"
 	"encoding/hex"
+	"slices"
+	"sort"
 	"strconv"
 	"strings"
 	"sync"
@@ -16,9 +18,11 @@ import (
 type Journal struct {
 	run string // identifies this process, so that a reader notices a restart
 
-	mu        sync.Mutex // guards all below
-	ring      []Entry    // the entry numbered n is at (n-1) % len
-	last      uint64     // number of the newest entry; 0 if there is none
+	mu        sync.Mutex          // guards all below
+	entries   []Entry             // the oldest first
+	dropped   uint64              // number of the newest entry that was dropped for its age
+	asked     map[raft.Event]bool // the pre-votes since the last leader or term, without their times
+	last      uint64              // number of the newest entry; 0 if there is none
 	tally     [raft.EventKinds]uint64
 	unknown   uint64
 	leader    raft.NodeID
@@ -30,7 +34,8 @@ type Journal struct {
 
 // Entry is one event of the journal.
 type Entry struct {
-	Number uint64 // from 1, without a gap
+	Number uint64 // from 1
+	Repeat bool   // an earlier entry has the same step of a pre-vote
 	At     time.Time
 	Event  raft.Event
 }
@@ -39,7 +44,7 @@ type Entry struct {
 func NewJournal() *Journal {
 	var run [4]byte
 	_, _ = rand.Read(run[:]) // never fails
-	return &Journal{run: hex.EncodeToString(run[:]), ring: make([]Entry, 0, JournalRing)}
+	return &Journal{run: hex.EncodeToString(run[:]), asked: map[raft.Event]bool{}}
 }
 
 // Record adds an event. Of the commits of a term it keeps the first, with which the leader
@@ -62,16 +67,50 @@ func (j *Journal) Record(e raft.Event) {
 		j.committed = e.Term
 	}
 	j.last++
-	entry := Entry{Number: j.last, At: at, Event: e}
-	if len(j.ring) < JournalRing {
-		j.ring = append(j.ring, entry)
-	} else {
-		j.ring[(j.last-1)%JournalRing] = entry
+	entry := Entry{Number: j.last, At: at, Event: e, Repeat: j.repeats(e)}
+	if j.entries = append(j.entries, entry); entry.Repeat {
+		j.entries = foldRepeats(j.entries, func(e Entry) bool { return e.Repeat })
+	}
+	if len(j.entries) > JournalRing {
+		j.dropped, j.entries = j.entries[0].Number, j.entries[1:]
 	}
 	if j.added != nil {
 		close(j.added)
 		j.added = nil
 	}
+}
+
+// repeats reports whether an event is a step of a pre-vote that has occurred since the last leader or term.
+// A member without a quorum takes several such steps a second.
+func (j *Journal) repeats(e raft.Event) bool {
+	switch e.At = 0; {
+	case e.Kind == raft.EventLeaderKnown, e.Kind == raft.EventBecameLeader, e.Kind == raft.EventBecameCandidate,
+		len(j.asked) > JournalRing:
+		clear(j.asked)
+	case e.Kind == raft.EventBecamePreCandidate, e.Kind == raft.EventPreVoteGranted, e.Kind == raft.EventPreVoteRefused,
+		e.Kind == raft.EventPreVoteReceived, e.Kind == raft.EventBecameFollower && e.Peer == 0:
+		before := j.asked[e]
+		j.asked[e] = true
+		return before
+	}
+	return false
+}
+
+// foldRepeats removes all but the newest repeatsKept repeats, so that a long outage does not push out its own start.
+func foldRepeats[E any](events []E, isRepeat func(E) bool) []E {
+	excess := -repeatsKept
+	for _, e := range events {
+		if isRepeat(e) {
+			excess++
+		}
+	}
+	return slices.DeleteFunc(events, func(e E) bool {
+		if excess <= 0 || !isRepeat(e) {
+			return false
+		}
+		excess--
+		return true
+	})
 }
 
 // trackLeader counts changes of the leader.
@@ -110,7 +149,7 @@ func (j *Journal) counts() ([raft.EventKinds]uint64, uint64) {
 }
 
 // after returns up to StreamBatch entries with numbers beyond n, the oldest first.
-// missed is how many before them are no longer kept. If there are no new entries, more
+// missed is how many before them were dropped for their age. If there are no new entries, more
 // is closed at the next one; otherwise it is nil.
 func (j *Journal) after(n uint64) (entries []Entry, missed uint64, more <-chan struct{}) {
 	j.mu.Lock()
@@ -121,14 +160,8 @@ func (j *Journal) after(n uint64) (entries []Entry, missed uint64, more <-chan s
 		}
 		return nil, 0, j.added
 	}
-	if oldest := j.last - uint64(len(j.ring)) + 1; n+1 < oldest {
-		missed = oldest - 1 - n
-		n = oldest - 1
-	}
-	for ; n < j.last && len(entries) < StreamBatch; n++ {
-		entries = append(entries, j.ring[n%JournalRing])
-	}
-	return entries, missed, nil
+	from := sort.Search(len(j.entries), func(k int) bool { return j.entries[k].Number > n })
+	return slices.Clone(j.entries[from:min(from+StreamBatch, len(j.entries))]), max(j.dropped, n) - n, nil
 }
 
 // id returns an identifier for entry n that differs from those of other runs.

@@ -111,3 +111,18 @@ func TestJournal_ResumesOnlyItsOwnIDs(t *testing.T) {
 		}
 	}
 }
+
+// Goal: the pre-votes of a long outage do not push out its start, and those of the next outage count anew.
+func TestJournal_FoldsRepeatedPreVotes(t *testing.T) {
+	j, asks := NewJournal(), raft.Event{Kind: raft.EventBecamePreCandidate, Node: 1, Term: 2, Reason: raft.ReasonTimeout}
+	for range 2 {
+		j.Record(raft.Event{Kind: raft.EventLeaderKnown, Node: 1, Peer: 2, Term: 2})
+		for asks.At = 0; asks.At < 5*JournalRing; asks.At++ {
+			j.Record(asks)
+		}
+	}
+	entries, missed, _ := j.after(0)
+	if len(entries) != 4+repeatsKept || missed != 0 || entries[1].Repeat || entries[3].Repeat || !entries[4].Repeat {
+		t.Errorf("%d are missed of %+v", missed, entries)
+	}
+}

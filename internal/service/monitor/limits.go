@@ -46,7 +46,8 @@ const (
 // Limits of what is shown of masters. veche elections shows the rest.
 const (
 	statusMastersMax = 10  // leaves room for the members on one screen
-	lookChangesMax   = 8   // and as many of vacant elections; every frame has them of every member
+	lookChangesMax   = 8   // every frame has them of every member
+	lookVacantMax    = 20  // elections without a master
 	textShown        = 120 // runes of a name or a reason
 	// handoverMax is the longest time between two terms that are shown as one change, with one time.
 	handoverMax = 2 * time.Second
@@ -64,5 +65,6 @@ const (
 	ScrapesMax    = 16               // requests for /metrics at a time
 	streamPing    = 15 * time.Second // interval of comments on an idle event stream
 	JournalRing   = 1000             // events that a Journal keeps
+	repeatsKept   = 40               // of the steps of pre-votes: more than occur between two looks
 	StreamBatch   = 128              // events that are read from a Journal at a time
 )

@@ -53,9 +53,9 @@ func shortText[T string | []byte](text T) string {
 
 // recentTerms is what the dashboard shows of the history of masters, as this member has it.
 type recentTerms struct {
-	read    time.Time
-	present map[presentTerm]termStart
-	changes []api.MasterChange
+	read            time.Time
+	present         map[presentTerm]termStart
+	changes, vacant []api.MasterChange
 }
 
 // presentTerm identifies a term as a QueueReport does. One transaction may give several elections the same token.
@@ -75,7 +75,7 @@ func (s *Monitor) addTerms(r *api.LeasesReport) {
 	if time.Since(s.terms.read) >= termsEvery {
 		s.terms = s.readTerms()
 	}
-	r.MasterChanges = s.terms.changes
+	r.MasterChanges, r.Vacant = s.terms.changes, s.terms.vacant
 	for k := range r.Queues {
 		q := &r.Queues[k]
 		start, found := s.terms.present[presentTerm{q.Name, q.Token}]
@@ -87,7 +87,8 @@ func (s *Monitor) readTerms() recentTerms {
 	ctx, cancel := context.WithTimeout(s.cfg.Running, DashboardInterval)
 	defer cancel()
 	terms, _ := s.cfg.Service.Terms(ctx, termhistory.Query{}, true) // a member that cannot read them shows none
-	return recentTerms{read: time.Now(), present: termStarts(terms), changes: masterChanges(terms)}
+	return recentTerms{read: time.Now(), present: termStarts(terms), changes: masterChanges(terms),
+		vacant: vacancies(terms)}
 }
 
 // termStarts returns the start of each term that lasts. The terms have the newest first.
@@ -107,13 +108,32 @@ func termStarts(terms []termhistory.Term) map[presentTerm]termStart {
 	return all
 }
 
+// vacancies returns how the elections without a master have lost their last one, unless that was a short lock.
+// The terms have the newest first. Unplanned ends come first, so that no lock displaces them.
+func vacancies(terms []termhistory.Term) []api.MasterChange {
+	var unplanned, planned []api.MasterChange
+	seen := map[string]bool{}
+	for _, t := range terms {
+		if seen[t.Election] || t.Reason == termhistory.Declined { // such a candidate was never the master
+			continue
+		}
+		switch seen[t.Election] = true; {
+		case t.Reason.Unplanned() && len(unplanned) < lookVacantMax:
+			unplanned = append(unplanned, printable(change(t, termhistory.Term{})))
+		case t.Reason != "" && !t.Brief() && len(planned) < lookVacantMax:
+			planned = append(planned, printable(change(t, termhistory.Term{})))
+		}
+	}
+	return append(unplanned, planned[:min(len(planned), lookVacantMax-len(unplanned))]...)
+}
+
 // change describes the end of one term and the beginning of the next. Either may be zero.
 func change(from, to termhistory.Term) api.MasterChange {
 	c := api.MasterChange{AtMS: cmp.Or(to.Since, from.Until), Election: cmp.Or(to.Election, from.Election),
 		To: to.Master, Token: to.Token}
 	if from.Reason != "" {
 		c.From, c.Reason, c.Detail = from.Master, string(from.Reason), from.Detail
-		c.Unplanned = from.Reason.Unplanned()
+		c.Unplanned, c.TTLMS = from.Reason.Unplanned(), from.TTL
 	}
 	return c
 }
@@ -128,7 +148,6 @@ func printable(c api.MasterChange) api.MasterChange {
 
 // masterChanges returns the last changes of master. They and the terms have the newest first. It leaves out the
 // changes that only short locks make, which would displace all others, and those whose time is not known.
-// An election without a master has no row for its reason, so an unplanned end of it follows the newest changes.
 func masterChanges(terms []termhistory.Term) []api.MasterChange {
 	var all []api.MasterChange
 	add := func(from, to termhistory.Term) {
@@ -154,12 +173,9 @@ func masterChanges(terms []termhistory.Term) []api.MasterChange {
 	slices.SortStableFunc(all, func(a, b api.MasterChange) int {
 		return cmp.Or(cmp.Compare(b.AtMS, a.AtMS), cmp.Compare(a.Election, b.Election))
 	})
-	var shown []api.MasterChange
-	for k, c := range all {
-		vacant := c.Unplanned && c.Token == 0 && last[c.Election].Until == c.AtMS
-		if k < lookChangesMax || vacant && len(shown) < 2*lookChangesMax {
-			shown = append(shown, printable(c))
-		}
+	all = all[:min(len(all), lookChangesMax)]
+	for k := range all {
+		all[k] = printable(all[k])
 	}
-	return shown
+	return all
 }

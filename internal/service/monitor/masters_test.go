@@ -27,8 +27,6 @@ func TestMasterChanges_PairsTheTermsOfAnElection(t *testing.T) {
 		{"a late successor", terms{term("job", "b", 9000, 0, ""), died}, "9000 >b ;5 a> died;1 >a ;"},
 		{"another election", terms{term("other", "b", 3, 0, ""), died}, "5 a> died;3 >b ;1 >a ;"},
 		{"short locks", append(slices.Repeat(terms{lock}, 100), died), "5 a> died;1 >a ;"},
-		{"a vacant election behind held locks", append(slices.Repeat(terms{term("lock", "c", 7, 0, "")}, 30), died),
-			strings.Repeat("7 >c ;", lookChangesMax) + "5 a> died;"},
 		{"no time", terms{term("job", "a", 0, 0, "")}, ""},
 		{"many", slices.Repeat(terms{term("job", "a", 1, 1, termhistory.Died)}, 100),
 			"1 a> died;" + strings.Repeat("1 a>a died;", lookChangesMax-1)},
@@ -56,5 +54,26 @@ func TestTermStarts_HaveTheLastReason(t *testing.T) {
 	failed := api.MasterChange{AtMS: 7, Election: "job", From: "b?", Reason: "failed", Detail: "exit 3", Unplanned: true}
 	if want := (map[presentTerm]termStart{{"first", 4}: {since: 9}, {"job", 3}: {8, failed}}); !maps.Equal(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+// Goal: each election without a master is listed with its last term, however many locks follow.
+func TestVacancies_OutlastLocks(t *testing.T) {
+	terms := []termhistory.Term{
+		{Election: "held", Master: "c"},
+		{Election: "paused", Master: "b", Until: 9, Reason: termhistory.Stopped},
+		{Election: "job", Master: "b", Until: 8, Reason: termhistory.Declined},
+	}
+	for k := range 30 {
+		long := termhistory.Term{Election: fmt.Sprint("long ", k), Until: 1e6, Reason: termhistory.Finished}
+		terms = append(terms, long, termhistory.Term{Election: fmt.Sprint("lock ", k), Reason: termhistory.Finished})
+	}
+	for _, name := range []string{"job", "held", "job"} {
+		terms = append(terms, termhistory.Term{Election: name, Master: "a", Until: 5, Reason: termhistory.Died})
+	}
+	got := vacancies(terms)
+	died := api.MasterChange{AtMS: 5, Election: "job", From: "a", Reason: "died", Unplanned: true}
+	if len(got) != lookVacantMax || got[0] != died || got[1].Election != "paused" || got[3].Election != "long 1" {
+		t.Errorf("got %+v", got)
 	}
 }

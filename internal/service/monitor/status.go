@@ -20,7 +20,7 @@ func (s *Monitor) statusReport(st *service.State) api.StatusReport {
 		Version: s.cfg.Member.Version, UptimeMS: time.Since(s.started).Milliseconds(), Fault: st.HaltReason(),
 		Term: uint64(st.Term), Vote: api.ID(st.Vote), Confirmed: st.Confirmed,
 		Leader:        api.Named{ID: api.ID(st.Leader), Name: names[st.Leader]},
-		LastContactMS: elapsedMS(st.Now, st.LeaderHeard),
+		LastContactMS: elapsedMS(st.Now, st.AnyLeaderHeard),
 		Elections:     st.Elections,
 		Commit:        uint64(st.Commit), Applied: uint64(st.Applied),
 		Persisted: uint64(st.Persisted), LastIndex: uint64(st.LastIndex),

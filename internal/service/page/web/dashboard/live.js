@@ -18,12 +18,13 @@ import { showHealth, showSpace } from "./console.js";
 import { leaderSign } from "../shared/look.js";
 import { showMasterChanges, showMasters } from "./masters.js";
 import { dateHealth, showBadge, showBanner, showTitle, troubles } from "./notices.js";
-import { dated, timeOfDay } from "../shared/times.js";
+import { dated, duration, timeOfDay } from "../shared/times.js";
 import { drawTree, listenToTree, showTree } from "./tree.js";
 
 const { t, say, setLang, has } = words;
 /** @typedef {import("../shared/types.js").Server} Server */
 /** @typedef {import("../shared/recording.js").LiveState} LiveState */
+/** @typedef {import("../shared/elections.js").Election} Election */
 
 /** Between two drawings of the ring while it moves, in ms; the newest events that are listed; what Figure 5 shows. */
 const stroke = 50,
@@ -117,15 +118,18 @@ function show() {
   $("matrix").show(reel, at);
   members(merged, at, point.ago);
   const informed = bestInformed(reel.frame(at).members);
-  const unheard = reel.staleness(at) > unseenAfter;
+  const unheard = reel.staleness(at) > unseenAfter,
+    won = reel.elections(at),
+    outages = won.map((e) => ({ until: reel.wall(e.at).getTime(), took: e.took }));
   showMasters(
     informed?.look,
     !unheard &&
       !point.unheard &&
       !!leader(merged) &&
       knowsMasters(informed, reel.frame(at).members),
+    outages,
   );
-  showMasterChanges(informed?.look.master_changes ?? []);
+  showMasterChanges(informed?.look.master_changes ?? [], outages);
   showSpace(informed && (informed.look.status.limits ?? []));
   showTree(informed?.look.status.zookeeper, !page.recording && !!here());
   const verdict = unheard
@@ -135,9 +139,9 @@ function show() {
   const own = merged.servers.find((v) => v.id === page.selected);
   showTitle(point, reel.name(page.selected), roleName(own ? as(own) : "unknown"));
   facts(reel.frame(at), merged, at);
-  gauges(merged, at, unheard);
+  gauges(merged, at, unheard, won);
   showBanner(point, troubles(reel, merged, quorum(merged)), page.refusal);
-  elections(at);
+  elections(won.slice(0, 6));
   events();
   $("when").textContent = dated(point.when);
 }
@@ -162,6 +166,7 @@ function standpoint(at) {
     old,
     unheard,
     silent: reel.frames.length ? silence(at) : 0,
+    cut: !!recording?.cut,
   };
 }
 
@@ -286,6 +291,7 @@ function facts(f, state, at) {
   $("sentence").textContent =
     (v.age >= oldAfter ? t("live.lastKnown", { ago: ms(v.age, words) }) + " " : "") + sentence(s);
   const lists = (/** @type {any[]} */ who) => who.map((x) => x.name).join(", ");
+  const heard = s.last_contact_ms < 0 ? t("live.f.unheard") : ms(s.last_contact_ms, words);
   /** @type {[string, string|number][]} */
   const all = [
     ["term", s.term],
@@ -294,7 +300,7 @@ function facts(f, state, at) {
     ["applied", s.applied + (s.lag > 0 ? " " + t("live.f.behind", { n: s.lag }) : "")],
     ["durable", t("live.f.of", { a: s.persisted, b: s.last_index })],
     ["snapshot", s.snapshot || "–"],
-    ["heard", s.role === "leader" ? t("live.f.itself") : ms(s.last_contact_ms, words)],
+    ["heard", s.role === "leader" ? t("live.f.itself") : heard],
     ["elections", s.elections],
     [
       "timeout",
@@ -350,12 +356,14 @@ function sentence(s) {
   return t("live.says.alone");
 }
 
-/** @param {LiveState} s @param {number} at @param {boolean} unheard whether the page lacks news */
-function gauges(s, at, unheard) {
+/** @param {LiveState} s @param {number} at @param {boolean} unheard whether the page lacks news @param {Election[]} won */
+function gauges(s, at, unheard, won) {
   const rate = page.reel.rate(at),
-    changes = page.reel.elections(at).filter((e) => e.at > at - 600_000).length;
+    changes = won.filter((e) => e.at > at - 600_000).length,
+    first = page.reel.older[0] ?? page.reel.events[0],
+    forgot = first?.kind === "started" && first.term > 0 && first.at > at - 600_000; // all have restarted
   $("rate").textContent = unheard ? "–" : rate < 10 ? words.num(rate, 1) : String(Math.round(rate));
-  $("churn").textContent = String(changes);
+  $("churn").textContent = (forgot ? "≥ " : "") + changes;
   $("churn").nextElementSibling.textContent = t(changes === 1 ? "live.churn.one" : "live.churn");
   $("churn").parentElement.classList.toggle("warn", changes > 3);
   const q = unheard ? undefined : quorum(s)[0];
@@ -388,11 +396,10 @@ function quorum(s) {
     });
 }
 
-/** @param {number} at */
-function elections(at) {
-  const all = page.reel.elections(at).slice(0, 6),
-    list = $("elections");
-  const key = words.lang + all.map((e) => e.at).join();
+/** @param {Election[]} all */
+function elections(all) {
+  const list = $("elections");
+  const key = words.lang + JSON.stringify(all);
   if (list.dataset.key === key) return;
   list.dataset.key = key;
   $("no-elections").hidden = all.length > 0;
@@ -406,12 +413,15 @@ function elections(at) {
           "p",
           {},
           el("b", {}, t("live.election", { name: page.reel.name(e.node), term: e.term })),
-          " " +
-            t("live.election.how", {
-              votes: e.votes,
-              took: t("live.ms", { n: Math.round(e.took) }),
-            }) +
-            words.because(e.reason),
+          e.votes ? " " + t("live.election.votes", { votes: e.votes }) + (e.began ? "," : "") : "",
+          e.began
+            ? " " +
+                t(e.vague ? "live.election.least" : "live.election.how", {
+                  took: duration(e.took),
+                  name: page.reel.name(e.began.node),
+                }) +
+                words.because(e.reason)
+            : "",
         ),
       ),
     ),
@@ -483,7 +493,7 @@ function events() {
           title: t("live.clockOf", { name: name(e.node) }),
         },
         el("time", {}, wall(e.at)),
-        el("p", {}, text, times > 1 ? el("small", {}, " ×" + times) : ""),
+        el("p", {}, text, times > 1 ? el("small", {}, " ×" + times + (e.repeat ? "+" : "")) : ""),
       );
     }),
   );
@@ -551,6 +561,7 @@ function hand() {
 function turnTo(recording) {
   Object.assign(page, { recording, reel: (recording ?? live).reel, view: 0, selected: 0 });
   page.refusal = $("view").dataset.key = $("events").dataset.key = $("elections").dataset.key = "";
+  $("events").replaceChildren(); // each reel has its own times
   $("name").textContent = page.viewer = recording?.name ?? live.viewer;
   faults.offer(recording ? "" : live.faults);
   $("figure5").whole();
@@ -644,7 +655,7 @@ function listen() {
   for (const id of ["elections", "events"])
     $(id).onclick = (/** @type {MouseEvent} */ e) => {
       const at = Number(/** @type {HTMLElement} */ (e.target).closest("li")?.dataset.at);
-      if (at) seek(at);
+      if (at) seek(Math.min(page.reel.after(at), page.reel.end - (page.recording ? 0 : 1)));
     };
   $("events").onkeydown = (/** @type {KeyboardEvent} */ e) => {
     const way = { ArrowDown: 1, ArrowUp: -1 }[e.key],

@@ -2,12 +2,14 @@
 // and why that changed. Names and values are users' text, and never become markup.
 
 import { $, cell, el } from "../shared/dom.js";
-import { dated } from "../shared/times.js";
+import { dated, duration } from "../shared/times.js";
 import { has, lang, t } from "../shared/words.js";
 
 /** A lock or an election; older recordings have no value, token and next.
  * @typedef {{name: string, lease: string, waiting: number, value?: string, token?: string, next?: string[],
  *   master?: boolean, since_ms?: number, ended?: Change}} Queue */
+
+/** A time without a leader, which ends at a Unix time. @typedef {{until: number, took: number}} Outage */
 
 /** The text of the filter. */
 const filter = () => $("filter").value.trim().toLowerCase();
@@ -17,11 +19,18 @@ const matches = (names) => names.some((x) => x?.toLowerCase().includes(filter())
 
 /**
  * Shows what clients hold by their leases.
- * @param {{leases?: number, queues?: Queue[], queues_cut?: boolean}|undefined} look of the best informed member
+ * @param {{leases?: number, queues?: Queue[], queues_cut?: boolean, vacant?: Change[]}|undefined} look of the best informed member
  * @param {boolean} led whether the cluster serves, and that look is current
+ * @param {Outage[]} outages
  */
-export function showMasters(look, led) {
-  const known = look?.queues ?? [],
+export function showMasters(look, led, outages) {
+  const queues = look?.queues ?? [],
+    vacant = (/** @type {boolean} */ unplanned) =>
+      (look?.vacant ?? [])
+        .filter((c) => !!c.unplanned === unplanned && !queues.some((q) => q.name === c.election))
+        .map((c) => ({ name: c.election, lease: "", waiting: 0, since_ms: c.at_ms, ended: c }));
+  /** @type {Queue[]} */
+  const known = [...vacant(true), ...queues, ...vacant(false)],
     wanted = filter(),
     all = known.filter((q) => matches([q.name, q.value, ...(q.next ?? [])])),
     body = $("queues");
@@ -31,7 +40,7 @@ export function showMasters(look, led) {
   $("filter").hidden = known.length < 2 && !wanted;
   $("queues-note").textContent = [
     !known.length ? t("live.leases.none") : !all.length ? t("live.leases.unmatched") : "",
-    look.queues_cut && wanted ? t("live.leases.oldest", { n: known.length }) : "",
+    look.queues_cut && wanted ? t("live.leases.oldest", { n: queues.length }) : "",
     known.length && !led ? t("live.leases.stale") : "",
   ]
     .join(" ")
@@ -49,10 +58,11 @@ export function showMasters(look, led) {
   };
   const date = (/** @type {number|undefined} */ ms) => (ms ? dated(new Date(ms)) : "");
   for (const q of all) {
-    const holder = [q.name, q.value ?? "", date(q.since_ms), q.token ?? "", q.lease];
+    const master = q.lease ? (q.value ?? "") : t("live.leases.vacant"),
+      holder = [q.name, master, date(q.since_ms), q.token ?? "", q.lease];
     add(led && q.master ? "rules" : "", [...holder, q.waiting, successors(q)]);
-    if (q.ended)
-      add(q.ended.unplanned ? "why bad" : "why", [date(q.ended.at_ms) + " " + cause(q.ended)]);
+    const why = q.ended && date(q.ended.at_ms) + " " + cause(q.ended, outages);
+    if (why) add(q.ended?.unplanned ? "why bad" : "why", [why]);
   }
   while (body.childElementCount > k) body.lastElementChild.remove();
 }
@@ -67,13 +77,13 @@ function successors(q) {
 
 /** The beginning of a term, which has a token; the end of one, which has a reason; or both.
  * @typedef {{at_ms: number, election: string, to: string, token?: string,
- *   from: string, reason?: string, detail?: string, unplanned?: boolean}} Change */
+ *   from: string, reason?: string, detail?: string, unplanned?: boolean, ttl_ms?: number}} Change */
 
-/** Lists the last changes of master that match the filter. @param {Change[]} known the newest first */
-export function showMasterChanges(known) {
+/** Lists the last changes of master that match the filter. @param {Change[]} known the newest first @param {Outage[]} outages */
+export function showMasterChanges(known, outages) {
   const list = $("changes"),
     all = known.filter((c) => matches([c.election, c.from, c.to])),
-    key = lang + JSON.stringify(all);
+    key = lang + JSON.stringify([all, outages]);
   if (list.dataset.key === key) return;
   list.dataset.key = key;
   $("master-history").hidden = !all.length;
@@ -83,7 +93,7 @@ export function showMasterChanges(known) {
         "li",
         { className: c.unplanned ? "bad" : "" },
         el("time", {}, dated(new Date(c.at_ms))),
-        el("p", {}, el("b", {}, outcome(c)), c.reason ? " " + cause(c) : ""),
+        el("p", {}, el("b", {}, outcome(c)), c.reason ? " " + cause(c, outages) : ""),
       ),
     ),
   );
@@ -95,9 +105,19 @@ const outcome = (c) =>
     ? t("live.change.began", { election: c.election, name: c.to || "–", token: c.token })
     : t("live.change.vacant", { election: c.election });
 
-/** A later release may have more reasons. @param {Change} c */
-function cause(c) {
+/** A shorter time without a leader is an ordinary election, in ms. */
+const outageMin = 900;
+
+/** A later release may have more reasons. @param {Change} c @param {Outage[]} outages */
+function cause(c, outages) {
   const kind = has("live.ended." + c.reason) ? t("live.ended." + c.reason) : String(c.reason);
-  const why = c.detail ? `${kind} (${c.detail})` : kind;
+  let why = c.detail ? `${kind} (${c.detail})` : kind;
+  // A term is dated by its last renewal, or by the end of the lease that the new leader has granted anew.
+  const near = (c.ttl_ms ?? 0) + 1000,
+    outage = outages.find(
+      (o) => o.took > outageMin && c.at_ms > o.until - o.took - near && c.at_ms < o.until + near,
+    );
+  if (outage && (c.reason === "lost" || c.reason === "stalled"))
+    why = t("live.ended.outage", { took: duration(outage.took) });
   return t("live.change.ended", { name: c.from || "–", why });
 }

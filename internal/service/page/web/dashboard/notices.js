@@ -21,6 +21,7 @@ const { t } = words;
  * @property {number} old the age of the newest frame
  * @property {number} unheard the same if the server has fallen silent, and otherwise 0
  * @property {number} silent for how long nothing had been heard at the shown moment, or 0; Infinity before the first frame
+ * @property {boolean} cut whether a recording lacks its end
  */
 
 const seconds = (/** @type {number} */ v) => ms(v < 1000 ? v : Math.floor(v / 1000) * 1000, words);
@@ -62,6 +63,7 @@ export function showBanner(p, troubles, refusal) {
     last = p.silent < Infinity ? t("live.unseen.last", { ago: seconds(p.silent) }) : "",
     says = [
       ...(p.as === "rec" ? [[t("live.rec"), t("live.rec.noBranch")]] : []),
+      ...(p.cut ? [[t("live.rec.cut"), t("live.rec.cut.do")]] : []),
       ...(mute
         ? [[t("live.mute", { ago: seconds(mute) }), t("live.mute.do", { name: p.viewer })]]
         : []),

@@ -252,7 +252,8 @@ export class Cluster extends Drawing {
       const drawn = this.hasAttribute("termless") ? { ...f, term: 1 } : f; // in one colour
       const anew = bird.draw(drawn, lane(a, b), s.now, unit, this.still.matches);
       bird.g.what = { kind: "message", id: f.id, from: f.from, to: f.to };
-      this.seen.set(f.from + ">" + f.to + f.kind, bird);
+      const kind = f.pre ? "pre_vote" + (f.reply ? "_reply" : "") : f.kind;
+      this.seen.set(f.from + ">" + f.to + kind, bird);
       if (anew || bird.lang !== this.words_?.lang)
         set(bird.g, {
           "aria-label":

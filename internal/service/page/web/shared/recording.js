@@ -2,6 +2,8 @@
 // them, turned into the State and the History that everything is drawn from. Live
 // it is fed by the stream; a file with the same lines can be opened again.
 
+import { electionsOf } from "./elections.js";
+
 /** @typedef {import("./types.js").State} State */
 /** @typedef {import("./types.js").Server} Server */
 /** @typedef {import("./types.js").History} History */
@@ -12,7 +14,7 @@
 /** @typedef {State & {traffic: Traffic[]}} LiveState */
 /** @typedef {{at: number, as: Stretch["as"]|"unknown", term: number}} Point */
 /** @typedef {{at: number, members: any[]}} Frame a frame of the server, with its time in ms */
-/** @typedef {Happening & {key: string, said: string}} Event said: the server's own English sentence */
+/** @typedef {Happening & {key: string, said: string, repeat: boolean}} Event said: the server's own English sentence */
 
 /** How long frames are kept: all of them for the first, one a second for the second, in ms. */
 const fine = 60_000,
@@ -50,6 +52,7 @@ export class Reel {
     this.pinned = -Infinity; // the moment that a paused page shows
     /** @type {Frame[]} */ this.frames = [];
     /** @type {Event[]} */ this.events = [];
+    /** @type {Event[]} those that are older than what is shown */ this.older = [];
     /** @type {Map<string, number>} the numbers that drawings know servers by, from 1 */ this.ids =
       new Map();
     /** @type {Map<number, string>} */ this.names = new Map();
@@ -195,7 +198,7 @@ export class Reel {
       }
       this.known.add(e.id);
       const at = Date.parse(e.at) - (this.clocks.get(e.node.id) || 0) - this.zero;
-      if (!(at >= 0)) continue; // older than what is shown
+      if (Number.isNaN(at)) continue;
       /** @type {Event} */
       const h = {
         n: this.n++,
@@ -214,7 +217,12 @@ export class Reel {
         value: "",
         key: String(e.id),
         said: String(e.text ?? ""),
+        repeat: !!e.repeat,
       };
+      if (at < 0) {
+        if (this.older.length < eventsMax) this.older.push(h);
+        continue;
+      }
       // A process does not record its own end, and a gap hides what a server has recorded.
       if (h.kind === "started" || h.kind === "gap") this.lose(node, this.lastSign(node, at));
       if (h.kind === "started") this.point(node, { at: at - 1, as: "down", term: h.term });
@@ -226,9 +234,12 @@ export class Reel {
         this.point(node, { at, as: "down", term: h.term });
     }
     if (late) this.events.sort((a, b) => a.at - b.at);
-    if (this.events.length > eventsMax)
-      for (const h of this.events.splice(0, this.events.length - eventsMax))
-        this.known.delete(h.key);
+    this.older.sort((a, b) => a.at - b.at);
+    while (this.events.length > eventsMax) {
+      const repeat = this.events.findIndex((e, k) => e.repeat && k < eventsMax / 2);
+      if (repeat < 0) this.older = []; // what lies between is lost
+      this.known.delete(this.events.splice(Math.max(0, repeat), 1)[0].key);
+    }
   }
 
   /** Adds a change to a server's life. @param {number} id @param {Point} p */
@@ -585,43 +596,17 @@ export class Reel {
     return at - this.first();
   }
 
-  /**
-   * Elections that ended, newest first: who won, why it stood, how long it took.
-   * @param {number} at
-   * @returns {{at: number, node: number, term: number, reason: string, took: number, votes: number}[]}
-   */
+  /** Elections that ended up to a moment, newest first. @param {number} at */
   elections(at) {
-    const all = [];
-    for (let k = this.events.length - 1; k >= 0; k--) {
-      const e = this.events[k];
-      if (e.kind !== "became_leader" || e.at > at) continue;
-      let reason = "",
-        began = e.at;
-      const votes = new Set();
-      for (let j = k; j >= 0 && this.events[j].at > e.at - 30_000; j--) {
-        const c = this.events[j];
-        if (c.node !== e.node) continue;
-        if (c.kind === "vote_received" && !c.reason && c.term === e.term) votes.add(c.peer);
-        if (
-          j < k &&
-          (c.kind === "became_follower" || c.kind === "became_leader" || c.kind === "started")
-        )
-          break;
-        if ((c.kind === "became_candidate" && !reason) || c.kind === "became_pre_candidate") {
-          began = c.at;
-          if (c.reason !== "pre_votes") reason = c.reason || reason;
-        }
-      }
-      all.push({
-        at: e.at,
-        node: e.node,
-        term: e.term,
-        reason,
-        took: e.at - began,
-        votes: votes.size + 1,
-      });
-    }
-    return all;
+    const all = electionsOf([...this.older, ...this.events]);
+    return all.filter((e) => e.at >= 0 && e.at <= at).reverse();
+  }
+
+  /** The first moment whose frame shows what followed an event, or the event's own if that was not seen. @param {number} at */
+  after(at) {
+    const later = this.frames.filter((f) => f.at >= at && f.at <= at + unseenAfter),
+      knows = later.find((f) => f.members.every((m) => m.trouble || f.at - m.age_ms >= at));
+    return (this.staleness(at) <= unseenAfter && (knows ?? later[0])?.at) || at;
   }
 
   get history() {
@@ -741,7 +726,7 @@ export class Recording {
     this.name = name;
     this.start = reel.frames[0]?.at ?? 0;
     this.end = reel.end;
-    this.cut = false; // the file ends in the middle of a line
+    this.cut = false; // the file lacks its end
   }
 
   /** @param {number} at */
@@ -771,7 +756,7 @@ export class Recording {
     }
     if (first?.[head] !== 1) throw new Error("live.rec.notOne");
     const reel = new Reel(Infinity);
-    let cut = false;
+    let cut = true; // until the last line, which has the events
     for (const line of lines.slice(1, linesMax)) {
       if (!line) continue;
       let x;
@@ -780,7 +765,8 @@ export class Recording {
       } catch {
         cut = true;
         continue;
-      } // the end of a file that was cut short
+      }
+      cut = !x.events;
       if (x.frame) reel.add(x.frame);
       if (Array.isArray(x.events)) reel.tell(x.events);
     }
@@ -810,7 +796,7 @@ export function lines(reel, viewer, now = reel.end) {
     out.push(JSON.stringify({ frame: { at: reel.wall(f.at), members: f.members } }));
   out.push(
     JSON.stringify({
-      events: reel.events.map((e) => ({
+      events: [...reel.older, ...reel.events].map((e) => ({
         id: e.key,
         at: new Date(e.at + reel.zero + (reel.clocks.get(hex.get(e.node) ?? "") ?? 0)),
         kind: e.kind,
@@ -820,6 +806,7 @@ export function lines(reel, viewer, now = reel.end) {
         term: e.term,
         index: e.index,
         text: e.said,
+        repeat: e.repeat || undefined,
         missed: e.kind === "gap" ? Number(e.text) : undefined,
       })),
     }),

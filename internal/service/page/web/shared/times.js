@@ -1,5 +1,7 @@
 // How the pages write the times of a real cluster: in the browser's zone, and in the order of ISO 8601.
 
+import { num, t } from "./words.js";
+
 const two = (/** @type {number} */ n) => String(n).padStart(2, "0");
 
 /** Returns "2027-01-05". @param {Date} d */
@@ -18,3 +20,10 @@ export function zone(d) {
 
 /** Returns "2027-01-05 08:30:12 +01:00". @param {Date} d */
 export const dated = (d, exact = false) => `${day(d)} ${timeOfDay(d, exact)} ${zone(d)}`;
+
+/** Returns a measured time in the unit that suits it. @param {number} ms */
+export function duration(ms) {
+  if (ms < 1000) return t("live.ms", { n: Math.round(ms) });
+  if (ms < 120_000) return t("live.s", { n: num(ms / 1000, ms < 10_000 ? 1 : 0) });
+  return t("live.min", { n: num(ms / 60_000, 1) });
+}

@@ -1,0 +1,95 @@
+//go:build browser
+
+package browser
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"veche/internal/dev/testenv"
+)
+
+// Goal: the page tells the truth during and after a loss of quorum, also of a job that has ended for it. Method: kill
+// the leader and another server under a job, whose candidate is killed too, and start the servers again.
+func TestDashboard_ExplainsALossOfQuorum(t *testing.T) {
+	c, b := steady().Processes(t, members), open(t)
+	leader := c.Leader()
+	here := c.Others(leader)[0]
+	app, at := c.Add("app"), "--endpoints="+here.ClientAddr()
+	app.Elect(at, "--ttl=4s").Work("job").NextToken()
+	b.visit("http://" + here.HTTPAddr() + "/")
+	b.awaitHealth("good")
+	for _, m := range append(c.Others(here, app, leader), leader) {
+		m.Kill()
+	}
+	b.mustSay("#sentence", "knows no leader")
+	b.mustSay(`[data-fact="heard"]`, `^[4-9]\.\d s$`)
+	app.Kill()
+	for _, m := range c.Others(here, app) {
+		m.Start()
+	}
+	b.mustSay("#elections", `[\d.]+ s after `+here.Name+` began to look for one: the leader’s process closed its connections`)
+	locks := c.Add("locks").Elect(at, "--ttl=10m")
+	for k := range 30 {
+		locks.Win(fmt.Sprint("lock/", k))
+	}
+	b.mustSay("#changes", "lock/29")
+	b.mustSay("#queues", `^job\s+no master\s+20.*\n.*The term of app ended: its lease ran out, and the cluster had no leader for`)
+	b.picture(artifacts(t), "after-quorum", "light", 1400)
+
+	// A click shows the moment after its event, in a recording and live.
+	const gone = `[...document.querySelectorAll("#events li")].findLast(e => /closed its conn/.test(e.textContent))`
+	mustShowTheOutage := func() {
+		t.Helper()
+		date := js[string](b, gone+`.firstChild.textContent`)
+		js[bool](b, gone+`.click(), true`)
+		late := js[float64](b, `[document.getElementById("when").textContent, "`+date+`"]
+			.map(d => Date.parse(d.replace(" ", "T").replace(" ", ""))).reduce((a, b) => a - b)`)
+		if health := b.text("#health"); late < -1000 || late > 3000 || strings.Contains(health, "is healthy") {
+			t.Errorf("a click on the event of %s shows %s: %s", date, b.text("#when"), health)
+		}
+	}
+	recording := b.save()
+	b.visit("http://" + here.HTTPAddr() + "/")
+	b.mustSay("#churn", "^[2-9]$") // the first leader has lost its own events
+	b.load(recording)
+	b.mustSay("#banner", "A recording")
+	mustShowTheOutage()
+	b.press("#badge")
+	date := js[string](b, gone+`.firstChild.textContent`)
+	js[bool](b, gone+`.click(), true`)
+	b.mustSay("#when", "^"+date[:len("2006-01-02 15:04:05")])
+
+	for _, end := range []int{len(recording) / 2, strings.LastIndex(recording, `{"events"`)} {
+		b.visit("http://" + here.HTTPAddr() + "/replay.html")
+		b.mustSay("#badge", "open a recording")
+		b.load(recording[:end])
+		b.mustSay("#banner", "The file is incomplete")
+	}
+}
+
+// Goal: an election begins with its outage, however long ago, and claims no start that is not known. A member that was
+// cut off alone does not lengthen it. Method: stage the events in a recording; each has its age in seconds.
+func TestDashboard_DatesAnElection(t *testing.T) {
+	testenv.Parallel(t)
+	url, _ := stagedPage(t)
+	b := open(t)
+	b.visit(url + "/")
+	b.awaitHealth("good")
+	frames, _, _ := strings.Cut(b.save(), `{"events"`)
+	const won = `[0.3, 3, "became_pre_candidate", {reason: "timeout"}], [0, 3, "became_leader", {term: 5}]`
+	const led = `[4000, 2, "leader_known", {peer: {id: "a1"}}], `
+	for events, want := range map[string]string{
+		led + `[3600, 2, "leader_gone", {reason: "connections_closed"}]`:      "60.0 min after n2 began .*: the leader’s process",
+		`[240, 2, "became_pre_candidate", {reason: "timeout", repeat: true}]`: "at least 4.0 min after n2 began [^:]*$",
+		led + `[300, 1, "peer_lost", {peer: {id: "a2"}}], [300, 2, "became_pre_candidate"],
+			[9, 3, "started"]`: ", 300 ms after n3 began",
+	} {
+		line := js[string](b, fmt.Sprintf(`JSON.stringify({events: [%s, %s].map(([age, node, kind, more], k) => ({id: "e" + k,
+			at: new Date(Date.parse(JSON.parse(%q).frame.at) - 1000 * age), node: {id: "a" + node}, kind, term: 4, ...more}))})`,
+			events, won, strings.Split(frames, "\n")[1]))
+		b.load(frames + line + "\n")
+		b.mustSay("#elections", want)
+	}
+}
