@@ -52,6 +52,7 @@ type Lab uint32
 const (
 	noPreVote Lab = 1 << iota
 	noCheckQuorum
+	noOneVote    Lab = 1 << 8
 	noOwnTimeout Lab = 1 << 10
 	harmless         = noPreVote | noCheckQuorum | noOwnTimeout
 )

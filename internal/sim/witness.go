@@ -12,6 +12,8 @@ import (
 type witness struct {
 	broken  *Broken  // the first broken promise, which stops the world; nil if lawless
 	found   []Broken // each broken promise once, in the order of breaking
+	story   bool     // a reader sees each promise, so all that break in the last step are found
+	twice   bool     // the rule of one vote in a term is left out
 	lawless bool     // rules that safety depends on are left out, and the world does not stop
 
 	mem       []image // by node: all writes, synced or not
@@ -29,15 +31,16 @@ type witness struct {
 
 	leaders map[raft.Term]raft.NodeID
 	votes   map[vote]raft.NodeID
-	weak    map[vote]bool      // from a damaged disk, which counts only if every member votes so
-	seen    [][]seenEntry      // by index: every entry that was ever there
-	commits []commitment       // by index
-	configs []placed           // committed
-	own     map[raft.Term]bool // terms in which the leader has committed an entry of its own
-	answers []answer           // by index: the result where it was applied first
-	cluster raft.ClusterID     // the current one
-	anew    raft.Term          // the first term of a recovered cluster
-	removed []raft.NodeID      // from the clusters before it, whose members may still tell them so
+	earlier map[vote][]raft.NodeID // the votes that later ones of the same term have replaced, if twice
+	weak    map[vote]bool          // from a damaged disk, which counts only if every member votes so
+	seen    [][]seenEntry          // by index: every entry that was ever there
+	commits []commitment           // by index
+	configs []placed               // committed
+	own     map[raft.Term]bool     // terms in which the leader has committed an entry of its own
+	answers []answer               // by index: the result where it was applied first
+	cluster raft.ClusterID         // the current one
+	anew    raft.Term              // the first term of a recovered cluster
+	removed []raft.NodeID          // from the clusters before it, whose members may still tell them so
 }
 
 type answer struct {
@@ -73,7 +76,7 @@ func newWitness(nodes int, initial *raft.Configuration) *witness {
 		applied: make([]raft.Index, nodes),
 		leaders: map[raft.Term]raft.NodeID{}, votes: map[vote]raft.NodeID{}, weak: map[vote]bool{}, own: map[raft.Term]bool{},
 		seen: make([][]seenEntry, 1), commits: make([]commitment, 1), answers: make([]answer, 1),
-		configs: []placed{{0, initial}},
+		configs: []placed{{0, initial}}, earlier: map[vote][]raft.NodeID{},
 	}
 	for i := range nodes {
 		w.mem[i], w.disk[i] = newImage(initial), newImage(initial)
@@ -84,7 +87,8 @@ func newWitness(nodes int, initial *raft.Configuration) *witness {
 // must records a broken promise unless ok is true. The world stops on the first after the
 // step, unless rules are left out: then it continues, to see what else breaks.
 func (w *witness) must(ok bool, what Invariant, how func() string) {
-	if ok || w.broken != nil || slices.ContainsFunc(w.found, func(b Broken) bool { return b.Invariant == what }) {
+	known := func(b Broken) bool { return b.Invariant == what }
+	if ok || w.broken != nil && !w.story || slices.ContainsFunc(w.found, known) {
 		return
 	}
 	w.found = append(w.found, Broken{what, how()})
@@ -513,7 +517,7 @@ func (w *witness) sent(node int, m *raft.Message, wrote bool) {
 	switch {
 	case m.Kind == raft.KindVoteReply && m.VoteReply.Granted && !m.VoteReply.Pre:
 		w.voted(m.From, m.Term, m.To)
-		w.must(d.hard.Term > m.Term || d.hard.Term == m.Term && d.hard.Vote == m.To, VoteIsDurable, func() string {
+		w.must(d.hard.Term > m.Term || d.hard.Term == m.Term && w.storesVote(d.hard.Vote, m.To), VoteIsDurable, func() string {
 			return Server(m.From) + " sends " + Server(m.To) + " its vote in term " + num(uint64(m.Term)) + ", but its disk holds term " +
 				num(uint64(d.hard.Term)) + " and vote " + Server(d.hard.Vote)
 		})
@@ -536,11 +540,20 @@ func (w *witness) sent(node int, m *raft.Message, wrote bool) {
 	}
 }
 
+// storesVote reports whether a disk that holds stored has recorded a vote for the server. If servers may vote twice
+// in a term, a later vote replaces the earlier one.
+func (w *witness) storesVote(stored, server raft.NodeID) bool {
+	return stored == server || w.twice && stored != 0
+}
+
 // voted checks that a node votes once per term, whatever happened to its disk.
 func (w *witness) voted(node raft.NodeID, term raft.Term, to raft.NodeID) {
 	before, found := w.votes[vote{node, term}]
 	w.must(!found || before == to, VoteOncePerTerm, func() string {
 		return Server(node) + " voted for " + Server(before) + " in term " + num(uint64(term)) + " and now votes for " + Server(to)
 	})
+	if w.twice && found && before != to {
+		w.earlier[vote{node, term}] = append(w.earlier[vote{node, term}], before)
+	}
 	w.votes[vote{node, term}] = to
 }

@@ -37,11 +37,13 @@ func (w *witness) elected(node int, id raft.NodeID, term raft.Term) {
 	w.leads[node] = term
 	w.voted(id, term, id)
 	hard := w.disk[node].hard
-	w.must(hard.Term == term && hard.Vote == id, VoteIsDurable, func() string {
+	w.must(hard.Term == term && w.storesVote(hard.Vote, id), VoteIsDurable, func() string {
 		return Server(id) + " counts its own vote in term " + num(uint64(term)) + ", which is not on its disk"
 	})
 	c := w.mem[node].config()
-	voted := func(voter raft.NodeID) bool { return w.votes[vote{voter, term}] == id }
+	voted := func(voter raft.NodeID) bool {
+		return w.votes[vote{voter, term}] == id || slices.Contains(w.earlier[vote{voter, term}], id)
+	}
 	all := !slices.ContainsFunc(c.config.Members, func(m raft.Member) bool { return !voted(m.ID) })
 	w.must(all || agreed(c.config, func(voter raft.NodeID) bool { return voted(voter) && !w.weak[vote{voter, term}] }), ElectedByMajority, func() string {
 		return Server(id) + " leads term " + num(uint64(term)) + " without the votes of a majority of " + describeConfig(c.config) + ", or of every member"

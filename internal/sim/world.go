@@ -134,7 +134,7 @@ func New(opt Options) *World {
 		w.initial.Voters = append(w.initial.Voters, id)
 	}
 	w.witness = newWitness(len(w.nodes), &w.initial)
-	w.witness.lawless = opt.Lab.Lawless()
+	w.witness.lawless, w.witness.story, w.witness.twice = opt.Lab.Lawless(), opt.Story, opt.Lab&noOneVote != 0
 	if !weather || opt.Story {
 		w.plain()
 	} else {
@@ -250,7 +250,7 @@ func (w *World) Broken() *Broken {
 }
 
 // AllBroken returns each broken promise once, in the order in which they broke. There is
-// more than one only if rules are left out.
+// more than one only in a story, or if rules are left out.
 func (w *World) AllBroken() []Broken { return w.witness.found }
 
 // Steps returns how many events have happened.

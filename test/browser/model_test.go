@@ -219,7 +219,7 @@ func TestModel_StoryBringsInWhatItNeeds(t *testing.T) {
 	for _, c := range []struct {
 		steps int
 		want  string
-	}{{1, "cluster"}, {1, "cluster figure4"}, {2, "cluster figure4 figure5 happened"}, {1, all}} {
+	}{{1, "cluster"}, {1, "cluster figure4"}, {2, all}, {1, all}} {
 		if steps(c.steps); panels() != c.want {
 			t.Errorf("at %s one sees %q, want %q", js[string](b, `veche.run.state.beat`), panels(), c.want)
 		}

@@ -86,7 +86,7 @@ func (s *Session) see(r *sim.Record) {
 	case sim.RecordLost:
 		// These repeat for as long as their receiver is away.
 		if r.Message != raft.KindHeartbeat && r.Message != raft.KindHeartbeatReply && r.Message != raft.KindGreet {
-			s.tell(happening{what: wasLost, kind: r.Message.Word(), node: r.Node, peer: r.Peer, term: r.Term, index: r.Index})
+			s.tell(happening{what: wasLost, kind: kindOf(r), node: r.Node, peer: r.Peer, term: r.Term, index: r.Index})
 		}
 	case sim.RecordRequest:
 		s.tell(happening{what: wasAsked, kind: r.Note, node: r.Node, client: int(r.A) + 1, text: s.player.Request(r.B).Asked})
@@ -100,6 +100,17 @@ func (s *Session) see(r *sim.Record) {
 	case sim.RecordFault:
 		s.struck(r.Note)
 	}
+}
+
+// kindOf names the message of a record. A pre-vote has the messages of a vote, with a flag.
+func kindOf(r *sim.Record) string {
+	switch {
+	case r.Message == raft.KindRequestVote && r.B == 1:
+		return "pre_vote"
+	case r.Message == raft.KindVoteReply && r.B == 1:
+		return "pre_vote_reply"
+	}
+	return r.Message.Word()
 }
 
 // outcomeOf returns how a change of the members has ended, and the reason of a refusal.

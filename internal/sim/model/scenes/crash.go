@@ -9,7 +9,7 @@ var crash = []plot{
 		id:       "replica-crash",
 		settings: eyes,
 		script: elected + `
-			beat five: cluster
+			beat five: cluster logs
 			crash S4
 			beat crashed: cluster figure5
 			put a 1 @S1; put b 2 @S1; put c 3 @S1; until answered; until applied S5 5
@@ -43,7 +43,7 @@ var crash = []plot{
 			until answered
 			beat answered: clients figure5
 			start S1; until not term S1 1; until same logs
-			beat back: cluster figure5
+			beat back: cluster figure5 logs
 		`,
 		ends: "leader S3; leaders 1; role S1 follower; x = 1 @S4",
 		tries: `

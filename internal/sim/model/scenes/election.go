@@ -64,7 +64,7 @@ var election = []plot{
 			heal; until not leader S1
 			beat deposed: cluster figure5
 			until leader; until same logs; until x = 1 @S5
-			beat again: figure5
+			beat again: figure5 logs
 		`,
 		ends: "leaders 1; not leader S5; not term S1 1",
 	},
@@ -82,7 +82,7 @@ var election = []plot{
 			heal; until term S1 12
 			beat deposed: cluster figure5
 			until leader; until same logs; until x = 1 @S5
-			beat again: figure5
+			beat again: figure5 logs
 		`,
 		ends: "leaders 1; leader S3; term S1 14",
 	},

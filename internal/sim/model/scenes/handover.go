@@ -8,7 +8,7 @@ var handovers = []plot{
 		settings: eyes + "; fast off",
 		script: elected + `
 			put x 1 @S1; until answered; until same logs
-			beat before: cluster
+			beat before: cluster logs
 			transfer S3 @S1; put y 2 @S1
 			beat told: cluster clients
 			until role S3 candidate

@@ -18,7 +18,7 @@ var lab = []plot{
 			beat leads: cluster
 			drop append S1>*; put x 1 @S1; until log S1 1 1 1; wait 2ms
 			pass; draw S2 30ms; draw S3 S4 S5 290ms; crash S1; until role S2 candidate
-			beat stands: cluster
+			beat stands: cluster logs
 			until leader S2; until commit 3
 			beat second: logs figure5
 			start S1; put y 2 @S2; until broken State Machine Safety; until applied S1 4

@@ -24,7 +24,7 @@ var partial = []plot{
 		id:       "partial-tails",
 		settings: eyes,
 		script: elected + `
-			beat whole: cluster
+			beat whole: cluster logs
 			at 200ms; cut S1>S4 S4>S1 S1>S5 S5>S1 S2>S5 S5>S2 S3>S4 S4>S3 S4>S5 S5>S4; until role S4 pre-candidate
 			until role S5 pre-candidate
 			beat asks: cluster figure4
@@ -107,7 +107,7 @@ var partial = []plot{
 		settings: eyes,
 		script: hubbed + `
 			until role S4 pre-candidate
-			beat cut: cluster clients
+			beat cut: cluster clients logs
 			until not leader S3
 			beat gives-up: cluster figure4
 			until leader S1
@@ -142,7 +142,7 @@ var partial = []plot{
 			until not term S1 1
 			beat disturbed: cluster figure4
 			until leader S1
-			beat hub-leads: figure5
+			beat hub-leads: figure5 logs
 			until answered
 			beat works: logs clients
 		`,
@@ -157,7 +157,7 @@ var partial = []plot{
 			until not leader S3
 			beat gives-up: cluster figure4
 			until leader S1
-			beat hub-leads: cluster figure5
+			beat hub-leads: cluster figure5 logs
 			until answered
 			beat works: logs clients
 		`,

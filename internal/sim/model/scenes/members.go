@@ -62,7 +62,7 @@ var members = []plot{
 			until role S3 candidate
 			beat same-term: cluster
 			until leader S3
-			beat two-leaders: cluster figure5
+			beat two-leaders: cluster figure5 logs
 		`,
 		breaks: sim.ElectionSafety,
 		tries: `

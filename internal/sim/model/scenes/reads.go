@@ -12,7 +12,7 @@ var reads = []plot{
 		script: elected + `
 			put x 1 @S1 by C1; until answered; until same logs; at 300ms
 			get x @S1 by C2
-			beat asks: cluster clients
+			beat asks: cluster clients logs
 			until answered
 			beat answered: clients
 			at 400ms; put y 0 @S1 by C4; until answered; at 428ms; draw S3 152ms; draw S2 S4 S5 290ms; split {S1 S2}|{S3 S4 S5}; until leader S3

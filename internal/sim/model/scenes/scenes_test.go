@@ -5,6 +5,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -304,4 +305,24 @@ func took(t *testing.T, id, from, to string) float64 {
 	}
 	t.Fatalf("%s has no beats %s and %s", id, from, to)
 	return 0
+}
+
+// Goal: the simple view, which brings in a panel at the first beat that looks at it, shows what each caption speaks of.
+func TestScene_ShowsWhatItsCaptionsName(t *testing.T) {
+	named := map[model.Panel]*regexp.Regexp{
+		model.Logs:    regexp.MustCompile(`\b([Ll]ogs?|[Ee]ntry|[Ee]ntries)\b`),
+		model.Figure4: regexp.MustCompile(`Figure 4`), model.Figure5: regexp.MustCompile(`Figure 5`),
+	}
+	for _, s := range All() {
+		captions, came := readWords(t, s.ID+".en.json").Beats, []model.Panel{}
+		for _, step := range s.Steps {
+			came = append(came, step.Look...)
+			for panel, words := range named {
+				if len(s.Beside) == 0 && words.MatchString(captions[step.Beat]) && !slices.Contains(came, panel) {
+					t.Errorf("%s: the beat %s speaks of %s, which is not shown yet", s.ID, step.Beat, panel)
+					came = append(came, panel)
+				}
+			}
+		}
+	}
 }

@@ -104,7 +104,7 @@ var split = []plot{
 			until role S2 candidate
 			beat both-stand: cluster
 			until leaders 2
-			beat one-term: cluster figure5
+			beat one-term: cluster figure5 logs
 		`,
 		ends:   "broken Election Safety; term S1 1; term S2 1",
 		breaks: sim.ElectionSafety,

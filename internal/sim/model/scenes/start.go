@@ -14,7 +14,7 @@ var start = []plot{
 			until role S3 candidate
 			beat candidate: cluster figure4
 			until leader S3
-			beat leader: cluster figure5
+			beat leader: cluster figure5 logs
 			until commit 1
 			beat committed: logs
 			until same logs

@@ -101,7 +101,10 @@ export class Panels {
   voted(all, heard) {
     const p = $("p-events").classList;
     if (!this.told || p.contains("came")) return;
-    if (!all.some((h) => h.n < heard && /^vote_(granted|refused)$/.test(h.kind))) return;
+    const told = all.slice(0, heard),
+      first = told.findIndex((h) => h.what === "beat"); // what precedes it only sets the stage
+    if (first < 0 || !told.slice(first).some((h) => /^vote_(granted|refused)$/.test(h.kind)))
+      return;
     p.add("came");
     this.apply();
   }
@@ -143,7 +146,10 @@ export class Panels {
     root.toggle("easy", easy);
     if (lacks(this.tab)) this.tab = "cluster";
     $("cluster").toggleAttribute("plain", narrow.matches || easy || root.contains("talk"));
-    $("cluster").toggleAttribute("termless", lacks("figure5"));
+    $("cluster").toggleAttribute(
+      "termless",
+      lacks("figure5") && $("cluster").hasAttribute("first"),
+    );
     $("cluster").toggleAttribute("logless", lacks("logs"));
     document.body.classList.toggle("full", this.alone !== "");
     for (const p of panels())
@@ -338,12 +344,7 @@ export function connect(m) {
   on("start", start);
   on("scene", () => m.menu());
   on("free", () => m.free());
-  on(
-    "seed",
-    () =>
-      m.run.refuse?.() ||
-      m.begin({ ...m.link, seed: 1 + Math.floor(Math.random() * 9999), actions: [], at: null }),
-  );
+  on("seed", () => m.reseed());
   on("lab", () => m.lab());
   on("language", language);
   on("theme", theme);

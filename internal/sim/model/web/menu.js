@@ -150,7 +150,8 @@ export function openMenu(aim, host) {
       ]);
   }
   const gone = aim.kind === "server" && v?.part === "gone";
-  show(aim, title, items, host, t(gone ? "menu.gone" : "menu.hover"));
+  const spare = host.state.servers.some((x) => x.part === "unused") ? " " + t("menu.spare") : "";
+  show(aim, title, items, host, gone ? t("menu.gone") + spare : t("menu.hover"));
 }
 
 /** @param {Aim} aim @param {string} title @param {Item[]} items @param {Host} host @param {string} hint */

@@ -569,8 +569,23 @@ export class Model {
       this.link.scene,
       (id) => this.begin(link({ scene: id })),
       () => this.recording(),
-      { "ui.free": () => this.free(), "ui.lab": () => this.lab(), "ui.find": () => this.find() },
+      {
+        "ui.free": () => this.free(),
+        "ui.lab": () => this.lab(),
+        "ui.find": () => this.find(),
+        "ui.seed.other": () => this.reseed(),
+        [this.stops ? "ui.stops.off" : "ui.stops.on"]: () => {
+          this.stops = !this.stops;
+          this.buttons();
+        },
+      },
     );
+  }
+
+  /** Begins the scene again with other random numbers. */
+  reseed() {
+    const seed = 1 + Math.floor(Math.random() * 9999);
+    if (!this.run.refuse?.()) this.begin({ ...this.link, seed, actions: [], at: null });
   }
 
   async free() {

@@ -24,6 +24,13 @@ const under = {
   "A Write Stands After All That Were Acknowledged Before It": "Linearizability",
 };
 
+/** What the world stops checking once a disk has lost data, by the mark of that loss. @type {Record<string, RegExp>} */
+const excused = {
+  "put-back": /^Vote Once|Is On Disk|Majority Of Disks|^A Disk Comes Up/,
+  wiped: /Majority Of Disks|^A Disk Comes Up/,
+  rotten: /Majority Of Disks|^A Disk Comes Up/,
+};
+
 export class Promises extends Drawing {
   constructor() {
     super();
@@ -77,7 +84,8 @@ export class Promises extends Drawing {
     const s = this.now_,
       words = this.words_;
     if (!s || !words) return;
-    const key = words.lang + s.broken.map((b) => b.promise + b.how).join();
+    const losses = (this.history_?.marks ?? []).filter((m) => m.at <= s.now && m.what in excused),
+      key = words.lang + losses.length + s.broken.map((b) => b.promise + b.how).join();
     if (key === this.shown) return;
     this.shown = key;
     const how = new Map(s.broken.map((b) => [b.promise, words.breach(b.promise, b.how)]));
@@ -113,9 +121,11 @@ export class Promises extends Drawing {
       ...[...chips.map((c) => c[1]), ...own].map((name) => {
         const item = document.createElement("li"),
           bad = how.get(name);
-        item.className = bad === undefined ? "v-holds" : "v-broken";
-        item.textContent =
-          (bad === undefined ? "✓ " : "✗ ") + words.promise(name) + (bad ? ": " + bad : "");
+        const unchecked = bad === undefined && losses.some((m) => excused[m.what].test(name)),
+          mark = unchecked ? "? " : bad === undefined ? "✓ " : "✗ ",
+          why = unchecked ? words.t("promises.unchecked") : bad;
+        item.className = unchecked ? "" : bad === undefined ? "v-holds" : "v-broken";
+        item.textContent = mark + words.promise(name) + (why ? ": " + why : "");
         return item;
       }),
     );

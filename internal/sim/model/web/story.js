@@ -117,9 +117,12 @@ export class Line {
       .map((a) => words.command(a.command));
     const why = free ? "ui.free.hint" : s.failed ? "ui.failed" : s.left ? "ui.left" : "ui.other";
     const meanings = [...new Set(s.broken.map((x) => words.meaning(x.promise)))].join("; ");
+    const task = m.link.scene === "challenge",
+      harmless = !free && s.without.length && !meanings && (s.ended || s.failed);
     return [
-      t(why, { what: what.join("; ") }),
-      ...(why === "ui.other" && !m.info?.beside.length ? this.#facts(s, b) : []),
+      t(task ? "ui.task" : why, { what: what.join("; ") }),
+      ...(!free && !s.failed && !m.info?.beside.length ? this.#facts(s, b) : []),
+      ...(harmless ? [t("ui.unbroken")] : []),
       ...(meanings ? [t("say.broken", { text: meanings }) + "."] : []),
     ].join(" ");
   }
@@ -129,9 +132,12 @@ export class Line {
     const last = b.happenings.findLast((h) => h.n < this.m.run.heard && notable.test(h.kind)),
       leads = s.servers
         .filter((v) => v.up && v.role === "leader")
-        .map((v) => t("ui.facts.leads", { name: v.name, term: v.term }));
+        .map((v) => t("ui.facts.leads", { name: v.name, term: v.term })),
+      voters = (chief(s) ?? s.servers.find((v) => v.up))?.voters ?? [],
+      n = s.servers.filter((v) => v.up && voters.includes(v.id)).length;
     return [
       ...(leads.length ? leads : [t("ui.facts.nobody")]),
+      ...(n && 2 * n <= voters.length ? [t("ui.facts.few", { n, of: voters.length })] : []),
       ...(last && !this.m.playing ? [t("ui.facts.last", { text: this.m.tell(last) })] : []),
     ];
   }
