@@ -54,8 +54,7 @@ func TestInstall(t *testing.T) {
 	})
 	t.Run("make install", func(t *testing.T) {
 		prefix := filepath.Join(t.TempDir(), "my programs")
-		line := quoted(t, read(t, repo.dir, "README.md"), "git clone ")
-		line = strings.Replace(line, manualURL, repo.dir+" veche", 1)
+		line := "git clone '" + repo.dir + "' . && " + firstScript(read(t, repo.dir, "README.md"))
 		place{t.TempDir(), repo.env}.with("PREFIX="+prefix).run(t, "sh", "-ec", line)
 		data.serve(t, filepath.Join(prefix, "bin", "veche"), "v0.0.0-dev+"+head[:7])
 	})

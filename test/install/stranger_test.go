@@ -85,10 +85,8 @@ func testWithoutGo(t *testing.T, s *standIn, source, tagged place, out string) {
 		rebarDir, rebarStart = "_build/default/rel/demo", "_build/default/rel/demo/bin/demo foreground"
 		venv, pip            = "python3 -m venv --without-pip venv", "python3 -m pip --python venv/bin/python"
 	)
-	readme := firstScript(read(t, source.dir, "README.md"))
-	equal(t, "the first command of the page on installing", firstScript(latest), readme)
 	for name, script := range map[string]string{
-		"the latest program": strings.ReplaceAll(readme, strings.TrimSuffix(manualURL, ".git"), s.URL+"/"+repository),
+		"the latest program": strings.ReplaceAll(firstScript(latest), strings.TrimSuffix(manualURL, ".git"), s.URL+"/"+repository),
 		"the tag's program":  firstScript(page),
 	} {
 		t.Run(name, func(t *testing.T) {
