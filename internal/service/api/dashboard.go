@@ -91,8 +91,7 @@ type LeasesReport struct {
 }
 
 // QueueReport is a lock or an election, of the service, of veche elect or of etcd's own client.
-// Its name and values are made printable and cut. A member of release a1b0932 reports only the
-// first three fields.
+// Its name and values are made printable and cut.
 type QueueReport struct {
 	Name    string `json:"name"`
 	Lease   string `json:"lease"`   // that has the lock or leads, in hex
