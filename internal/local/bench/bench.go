@@ -15,8 +15,7 @@ func Command() *cobra.Command {
 		Use:   "bench",
 		Short: "Measure how a cluster of real processes behaves",
 	}
-	cmd.AddCommand(failoverCommand(), electionCommand(),
-		kvCommand(), kvEchoCommand(), embeddedCommand(),
+	cmd.AddCommand(failoverCommand(), electionCommand(), kvCommand(), kvEchoCommand(),
 		storeCommand(), historyCommand(), largeCommand(), zooKeeperCommand())
 	return cmd
 }

@@ -54,7 +54,6 @@ func kvCommand() *cobra.Command {
 		Long: `Measure three servers on this machine, in turns with
   with TLS  the same servers with TLS
   echo      a bare grpc-go server that only answers
-  embedded  the same replicated store without clients over the network
   etcd      three servers of the etcd at --etcd, if it is given, also with TLS
 Puts and reads go to the leader, from 64 callers or from one. Their cost is the processor time of all servers for each
 of them, above that of idle servers, so other load on the machine matters little. The time until
@@ -156,7 +155,6 @@ const (
 
 const (
 	echo = iota
-	embedded
 	ours
 	overTLS // the same, without the rows about data
 	etcd
@@ -164,7 +162,7 @@ const (
 	kvColumns
 )
 
-var kvColumnNames = [kvColumns]string{"echo", "embedded", "veche", "with TLS", "etcd", "etcd with TLS"}
+var kvColumnNames = [kvColumns]string{"echo", "veche", "with TLS", "etcd", "etcd with TLS"}
 
 // kvFigures are what was measured; 0 is nothing. Times are in µs for puts and reads, and in ms
 // otherwise.
@@ -191,7 +189,7 @@ func kvLabels(o kvOptions) [kvRows]string {
 }
 
 func (f *kvFigures) table(o kvOptions, colour bool) string {
-	t := cli.Table{Header: []string{"MEDIANS", "ECHO", "EMBEDDED", "VECHE", "WITH TLS", "ETCD", "WITH TLS"}, Colour: colour}
+	t := cli.Table{Header: []string{"MEDIANS", "ECHO", "VECHE", "WITH TLS", "ETCD", "WITH TLS"}, Colour: colour}
 	for row, label := range kvLabels(o) {
 		cells := []cli.Cell{{Text: label}}
 		for _, x := range f[row] {
@@ -217,7 +215,6 @@ func (f *kvFigures) verdicts() (text string) {
 		most      float64
 		why       string
 	}{
-		{"a put costs %.2f times echo and embedded together", f[putCPU][ours], f[putCPU][echo] + f[putCPU][embedded], 1.2, whyPut},
 		{"a read costs %.2f times echo", f[readCPU][ours], f[readCPU][echo], 1.3, whyRead},
 		{"a put costs %.2f times etcd's", f[putCPU][ours], f[putCPU][etcd], 0.55, whyPut},
 		{"a lone put costs %.2f times etcd's", f[lonePutCPU][ours], f[lonePutCPU][etcd], 0.6, whyLone},

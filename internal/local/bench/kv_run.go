@@ -63,12 +63,7 @@ func (f *kvFigures) measureRequests(ctx context.Context, o kvOptions, progress i
 		return err
 	}
 	defer stop()
-	in, stop, err := startKVEmbedded(ctx, o.program, progress)
-	if err != nil {
-		return err
-	}
-	defer stop()
-	subjects := []*kvSubject{bare, in}
+	subjects := []*kvSubject{bare}
 	watched := map[int]*kvCluster{}
 	kinds := o.kinds()
 	kinds[overTLS] = cluster.Options{Program: o.program, Nodes: 3, Founders: 3, TLS: true}

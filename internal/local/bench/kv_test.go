@@ -29,32 +29,32 @@ func TestParseUsage(t *testing.T) {
 // reached, one is not, and the others have nothing beside them.
 func TestKVFigures_TableAndVerdicts(t *testing.T) {
 	var f kvFigures
-	f[putCPU] = [kvColumns]float64{40, 60, 110, 120, 0}
-	f[readCPU] = [kvColumns]float64{40, 0, 60, 70, 0}
+	f[putCPU] = [kvColumns]float64{40, 110, 120, 2200}
+	f[readCPU] = [kvColumns]float64{40, 60, 70, 0}
 	f[putRate][ours] = 12345
 	f[memoryBytes][ours] = 12.34
-	want := `MEDIANS                               ECHO  EMBEDDED  VECHE  WITH TLS  ETCD  WITH TLS
-idle servers, CPU ms per second          -         -      -         -     -         -
-put of 256 bytes, CPU µs              40.0      60.0  110.0     120.0     -         -
-put of a lone caller, CPU µs             -         -      -         -     -         -
-linearizable read, CPU µs             40.0         -   60.0      70.0     -         -
-read of a lone caller, CPU µs            -         -      -         -     -         -
-lone renewal at the leader, CPU µs       -         -      -         -     -         -
-lone renewal at a follower, CPU µs       -         -      -         -     -         -
-puts a second                            -         -  12345         -     -         -
-linearizable reads a second              -         -      -         -     -         -
-100 watchers told, ms                    -         -      -         -     -         -
-the same, CPU ms                         -         -      -         -     -         -
-5 keys of 1 KiB: disk bytes per byte     -         -      -         -     -         -
-restart with them, ms                    -         -      -         -     -         -
-the same, CPU ms                         -         -      -         -     -         -
-memory with them, MiB                    -         -   12.3         -     -         -
+	want := `MEDIANS                               ECHO  VECHE  WITH TLS  ETCD  WITH TLS
+idle servers, CPU ms per second          -      -         -     -         -
+put of 256 bytes, CPU µs              40.0  110.0     120.0  2200         -
+put of a lone caller, CPU µs             -      -         -     -         -
+linearizable read, CPU µs             40.0   60.0      70.0     -         -
+read of a lone caller, CPU µs            -      -         -     -         -
+lone renewal at the leader, CPU µs       -      -         -     -         -
+lone renewal at a follower, CPU µs       -      -         -     -         -
+puts a second                            -  12345         -     -         -
+linearizable reads a second              -      -         -     -         -
+100 watchers told, ms                    -      -         -     -         -
+the same, CPU ms                         -      -         -     -         -
+5 keys of 1 KiB: disk bytes per byte     -      -         -     -         -
+restart with them, ms                    -      -         -     -         -
+the same, CPU ms                         -      -         -     -         -
+memory with them, MiB                    -   12.3         -     -         -
 `
 	if got := f.table(kvOptions{keys: 5, watchers: 100}, false); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}
-	want = "a put costs 1.10 times echo and embedded together; the goal is at most 1.2: reached\n" +
-		"a read costs 1.50 times echo; the goal is at most 1.3: not reached, " + whyRead + "\n"
+	want = "a read costs 1.50 times echo; the goal is at most 1.3: not reached, " + whyRead + "\n" +
+		"a put costs 0.05 times etcd's; the goal is at most 0.55: reached\n"
 	if got := f.verdicts(); got != want {
 		t.Errorf("got\n%swant\n%s", got, want)
 	}

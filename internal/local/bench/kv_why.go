@@ -2,8 +2,7 @@ package bench
 
 // Why a goal of veche bench kv may be missed, by profiles of the servers.
 const (
-	whyPut = "since requests from the network come one by one: " +
-		"half as many as embedded ones share a sync of the disks and a message to the others"
+	whyPut  = "since requests from the network come one by one, so that few share a sync of the disks"
 	whyRead = "since a leader asks another member whether it still leads; " +
 		"serve --lease-reads does without"
 	whyLone    = "since each request and message passes between goroutines, and wakes a thread for that"

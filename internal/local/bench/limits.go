@@ -7,8 +7,6 @@ const (
 	maxKills           = 10_000
 	stallEvery         = 5 * time.Millisecond  // far below a heartbeat
 	lookEvery          = 50 * time.Millisecond // at a state that is awaited
-	embeddedLogBytes   = 64 << 20              // between two snapshots, as a server has by default
-	embeddedStepMax    = 30 * time.Minute      // for one question: a fill on a slow disk
 	kvCallers          = 64                    // enough that commands travel in batches, as under real load
 	kvConns            = 8                     // among the callers
 	kvTurns            = 5                     // of which the median counts
