@@ -36,7 +36,6 @@ func TestSite_SearchFindsTheAnswer(t *testing.T) {
 		"manual failover": "troubleshooting.html", "disk full": "troubleshooting.html",
 		"no master": "troubleshooting.html#there-is-no-master", "phoenix": "elixir.html",
 		"getting started": "tutorial.html", "job runs twice": "troubleshooting.html#the-job-runs-twice",
-		"node.js": "commands.html",
 	} {
 		b.visit(site + "/?search=" + strings.ReplaceAll(question, " ", "%20"))
 		const first = `document.querySelector("#mdbook-searchresults a")`

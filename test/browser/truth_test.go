@@ -18,8 +18,8 @@ func TestPromises_TickOnlyWhatIsChecked(t *testing.T) {
 	b.press("#promises summary")
 	b.mustSay("#promises ul", `(?s)✗ Election Safety.*\? Vote Once Per Term: not checked.*\? A Disk Comes Up`)
 	b.playThere("master-crash", "en")
-	b.press("#promises summary")
-	b.mustSay("#promises ul", `(?s)✓ Vote Once Per Term.*✓ A Disk Comes Up`)
+	const list = `document.querySelector("#promises ul").textContent` // which the simple view hides while all hold
+	b.until(`/✓ Vote Once Per Term.*✓ A Disk Comes Up/.test(`+list+`)`, list)
 }
 
 // Goal: the list names a lost PreVote so, and blames no rule that is on.
