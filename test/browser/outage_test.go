@@ -70,7 +70,8 @@ func TestDashboard_ExplainsALossOfQuorum(t *testing.T) {
 }
 
 // Goal: an election begins with its outage, however long ago, and claims no start that is not known. A member that was
-// cut off alone does not lengthen it. Method: stage the events in a recording; each has its age in seconds.
+// cut off alone does not lengthen it, nor one that misses an earlier leader.
+// Method: stage the events in a recording; each has its age in seconds.
 func TestDashboard_DatesAnElection(t *testing.T) {
 	testenv.Parallel(t)
 	url, _ := stagedPage(t)
@@ -85,6 +86,7 @@ func TestDashboard_DatesAnElection(t *testing.T) {
 		`[240, 2, "became_pre_candidate", {reason: "timeout", repeat: true}]`: "at least 4.0 min after n2 began [^:]*$",
 		led + `[300, 1, "peer_lost", {peer: {id: "a2"}}], [300, 2, "became_pre_candidate"],
 			[9, 3, "started"]`: ", 300 ms after n3 began",
+		led + `[3999, 2, "leader_gone", {term: 3}]`: ", 300 ms after n3 began",
 	} {
 		line := js[string](b, fmt.Sprintf(`JSON.stringify({events: [%s, %s].map(([age, node, kind, more], k) => ({id: "e" + k,
 			at: new Date(Date.parse(JSON.parse(%q).frame.at) - 1000 * age), node: {id: "a" + node}, kind, term: 4, ...more}))})`,

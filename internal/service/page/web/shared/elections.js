@@ -23,6 +23,7 @@ export function electionsOf(events) {
   /** @type {Set<number>} those that the leader has lost, which miss it for their own reasons */
   const apart = new Set();
   /** @type {Map<string, Set<number>>} by candidate and term */ const votes = new Map();
+  let led = 0; // the last term with a leader; a member that wakes up may still miss an earlier one
   for (const e of events) {
     const leader = e.kind === "became_leader" ? e.node : e.kind === "leader_known" ? e.peer : 0,
       ballot = e.node + "/" + e.term;
@@ -32,8 +33,9 @@ export function electionsOf(events) {
     else if (e.kind === "peer_back") apart.delete(e.peer);
     else if (e.kind === "vote_received" && !e.reason)
       votes.set(ballot, (votes.get(ballot) ?? new Set()).add(e.peer));
-    else if (missesLeader(e) && !missing.has(e.node)) missing.set(e.node, e);
+    else if (missesLeader(e) && e.term >= led && !missing.has(e.node)) missing.set(e.node, e);
     if (!leader) continue;
+    led = Math.max(led, e.term);
     if (!all.has(e.term) && (leader === e.node || e.term > (terms.get(e.node) ?? Infinity))) {
       const began = [...missing.values()].find((x) => x.node === leader || !apart.has(x.node)),
         vague = !!began && (began.repeat || !terms.has(began.node)),
