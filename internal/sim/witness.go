@@ -517,7 +517,8 @@ func (w *witness) sent(node int, m *raft.Message, wrote bool) {
 	switch {
 	case m.Kind == raft.KindVoteReply && m.VoteReply.Granted && !m.VoteReply.Pre:
 		w.voted(m.From, m.Term, m.To)
-		w.must(d.hard.Term > m.Term || d.hard.Term == m.Term && w.storesVote(d.hard.Vote, m.To), VoteIsDurable, func() string {
+		stored := d.hard.Term > m.Term || d.hard.Term == m.Term && w.storesVote(d.hard.Vote, m.To)
+		w.must(stored, VoteIsDurable, func() string {
 			return Server(m.From) + " sends " + Server(m.To) + " its vote in term " + num(uint64(m.Term)) + ", but its disk holds term " +
 				num(uint64(d.hard.Term)) + " and vote " + Server(d.hard.Vote)
 		})

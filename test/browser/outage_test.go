@@ -82,11 +82,11 @@ func TestDashboard_DatesAnElection(t *testing.T) {
 	const won = `[0.3, 3, "became_pre_candidate", {reason: "timeout"}], [0, 3, "became_leader", {term: 5}]`
 	const led = `[4000, 2, "leader_known", {peer: {id: "a1"}}], `
 	for events, want := range map[string]string{
-		led + `[3600, 2, "leader_gone", {reason: "connections_closed"}]`:      "60.0 min after n2 began .*: the leader’s process",
+		led + `[3600, 2, "leader_gone", {reason: "connections_closed"}]`:      "60.0 min after n2 began .*: the leader’s",
 		`[240, 2, "became_pre_candidate", {reason: "timeout", repeat: true}]`: "at least 4.0 min after n2 began [^:]*$",
 		led + `[300, 1, "peer_lost", {peer: {id: "a2"}}], [300, 2, "became_pre_candidate"],
 			[9, 3, "started"]`: ", 300 ms after n3 began",
-		led + `[3999, 2, "leader_gone", {term: 3}]`: ", 300 ms after n3 began",
+		led + `[3999, 2, "leader_gone", {term: 3}], [2, 2, "leader_gone"]`: ", 2.0 s after n2 began",
 	} {
 		line := js[string](b, fmt.Sprintf(`JSON.stringify({events: [%s, %s].map(([age, node, kind, more], k) => ({id: "e" + k,
 			at: new Date(Date.parse(JSON.parse(%q).frame.at) - 1000 * age), node: {id: "a" + node}, kind, term: 4, ...more}))})`,

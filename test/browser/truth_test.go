@@ -61,7 +61,8 @@ func TestStory_SimpleViewShowsItsSubject(t *testing.T) {
 	b, _ := openModel(t, "")
 	b.size(1366, 768)
 	for _, c := range []struct{ scene, beat, panels string }{
-		{"node-start", "away", "cluster logs"}, {"master-crash", "calm", "cluster"}, {"replica-crash", "five", "cluster logs"},
+		{"node-start", "away", "cluster logs"}, {"master-crash", "calm", "cluster"},
+		{"replica-crash", "five", "cluster logs"},
 	} {
 		later[bool](b, fmt.Sprintf(`veche.open(%q, {lang: "en"}).then(() => true)`, c.scene))
 		b.runToBeat(c.beat)

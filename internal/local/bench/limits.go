@@ -27,7 +27,7 @@ const (
 	shapeSize          = 100_000         // keys in the list at 1×
 	shapeSizeMin       = 2 * shapePage
 	shapeGrowth        = 10
-	shapeGrowthMax     = 2                      // of the cost of a unit: deeper trees and colder caches, but no step towards 10
+	shapeGrowthMax     = 2                      // of a unit's cost: deeper trees and colder caches, but far from 10
 	shapeWindow        = 600 * time.Millisecond // a third of it is longer than etcd puts off its commits
 	shapePutEvery      = 10 * time.Millisecond  // of a caller: how many puts fill a window
 	shapeDeadline      = 30 * time.Minute       // for one shape, with the keys that it needs
@@ -61,7 +61,7 @@ const (
 	storeIntervalRounds = 6                     // the fewest whose extremes contain the median with a confidence of 95 %
 	storeTurns          = 32                    // of reads in all rounds together
 	storeTurnsMin       = 4                     // in a round
-	storeSmall          = 32 << 20              // bytes that cause no background work, which would disturb the other's turn
+	storeSmall          = 32 << 20              // bytes that cause no background work to disturb the other's turn
 	storeTurnPuts       = 2000                  // into a small store
 	storeTurnReads      = 3200                  // a tenth of a second, in which a machine's speed changes little
 	storeTurnLoneReads  = 100

@@ -5,8 +5,8 @@ import (
 	"sort"
 )
 
-// A shelfFiller fills an empty shelf with values that arrive in order of keys, as those of a snapshot do. It has a small
-// open page for each of some periods, so that these pages are tiles too.
+// A shelfFiller fills an empty shelf with values that arrive in order of keys, as those of a snapshot do. It has a
+// small open page for each of some periods, so that these pages are tiles too.
 type shelfFiller struct {
 	h      *shelf
 	after  Revision // all versions have ended later
