@@ -120,7 +120,7 @@ func TestStore_Speed(t *testing.T) {
 
 // worstCrash returns the longest time from the death of a job to the next one, while polls are at their slowest.
 func (g *team) worstCrash() time.Duration {
-	master := g.startTwo()
+	master := g.startTwo("--crash-pause=1s") // or else the first crash ends its candidate
 	var gaps []time.Duration
 	for i := range testenv.Pick(1, 5) {
 		g.awaitKeys(2)
