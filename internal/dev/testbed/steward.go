@@ -51,7 +51,8 @@ func (m *Member) Elect(flags ...string) *Application {
 	} else {
 		app.in, out = m.execSteward(args)
 	}
-	m.app, m.ephemeral = app, has("--witness=")
+	namesWitness := func(v string) bool { return strings.HasPrefix(v, "VECHE_WITNESS=") }
+	m.app, m.ephemeral = app, has("--witness=") || slices.ContainsFunc(m.Env, namesWitness)
 	m.c.tasks.Go(func() { app.read(out, lines) })
 	app.Say("hello 1 0")
 	return app
