@@ -21,7 +21,7 @@ var varying = regexp.MustCompile(`\b[0-9a-f]{12,}\b|n\d leads in term \d+`)
 // run its commands around each restart, compare their output with the page, and read an earlier key.
 func TestUpgrading_AsDocumented(t *testing.T) {
 	const page = "../../docs/operate/operations.md#upgrade"
-	commands, shown := testenv.CodeBlocks(t, page, "sh", 3), testenv.CodeBlocks(t, page, "text", 3)
+	commands, shown := testenv.CodeBlocks(t, page, "sh", 2), testenv.CodeBlocks(t, page, "text", 2)
 	s, dir := start(t, released), t.TempDir()
 	var pairs []string
 	for k, n := range s.Members {
@@ -53,8 +53,13 @@ func TestUpgrading_AsDocumented(t *testing.T) {
 		install(m, current)
 		step(commands[1], shown[0])
 	}
-	step(commands[2], shown[1])
+	version, err := exec.CommandContext(s.ctx, current, "version").Output()
+	s.must(err)
 	for _, m := range s.Members {
+		if reported := m.Status().Version; "veche "+reported+"\n" != string(version) {
+			t.Errorf("%s reports the version %q, and veche version prints %q", m, reported, version)
+		}
+		s.awaitRecorded(m, current)
 		s.has(m, "kept")
 	}
 }
