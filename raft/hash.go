@@ -209,6 +209,10 @@ func (c *Core) hashLeader(d *digest) {
 		if p.largeProbe {
 			d.word(p.probeRound)
 		}
+		if len(p.piece) > 0 {
+			d.word(uint64(p.piece[0].Index))
+			d.word(uint64(len(p.piece)))
+		}
 		for _, f := range p.inflight {
 			d.word(uint64(f.last))
 			d.word(uint64(f.bytes))

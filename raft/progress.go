@@ -18,6 +18,7 @@ type peer struct {
 
 	inflight      []sentAppend // sent and not acknowledged
 	inflightBytes int
+	piece         []Entry // read from the disk for it; see unload.go
 
 	commitSent Index  // the highest commit index that it was sent
 	ackedRound uint64 // the latest round of heartbeats that it has answered

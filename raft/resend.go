@@ -21,7 +21,7 @@ func (c *Core) probe(p *peer) {
 		c.askAbout(p, p.next)
 		return
 	}
-	entries := c.log.batch(p.next, min(probeBytes, c.cfg.MaxAppendBytes))
+	entries := c.nextBatch(p, min(probeBytes, c.cfg.MaxAppendBytes))
 	bytes := 0
 	for k := range entries {
 		bytes += entryBytes(&entries[k])

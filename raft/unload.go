@@ -10,8 +10,11 @@ package raft
 //	  has lost them, a snapshot
 //	  and then InputDiscard         →     cuts the log, so that the peer is offered that snapshot
 //
-// A leader unloads nothing that it has loaded for a peer until that has it. So no peer needs a second snapshot
-// because of this.
+// Entries that reach those in memory join them. A leader does not unload them until its peers have them, so no peer
+// needs a second snapshot because of this. A host may also read less, up to LoadEnd. The peers that need such a piece
+// keep it until they need the next one:
+//
+//	base+1 … | piece of a peer | … unloaded | in memory
 
 // unloadParts keeps the memory that unloaded entries still take below that part of the others.
 const unloadParts = 8
@@ -31,11 +34,62 @@ func (c *Core) unload(i Index, keep int) {
 	c.log.unload(i, keep)
 }
 
-// loaded takes entries that the host has read, as far as they are the log's and precede those in memory.
-func (c *Core) loaded(entries []Entry) {
-	if c.log.load(entries); c.role == Leader {
-		c.replicate()
+// LoadEnd returns the last entry to read from first on, so that they have at most limit bytes, or are only one.
+// The entry at first must be only on disk.
+func (c *Core) LoadEnd(first Index, limit int) Index {
+	k := int(first - c.log.base)
+	for limit -= int(c.log.sizes[k-1]); k < len(c.log.sizes) && int(c.log.sizes[k]) <= limit; k++ {
+		limit -= int(c.log.sizes[k])
 	}
+	return c.log.base + Index(k)
+}
+
+// Lacks reports whether an entry from first to last is only on disk, and was not read rightly. What was read must
+// end at last, or be empty.
+func (c *Core) Lacks(read []Entry, first, last Index) bool {
+	first, read = max(first, c.log.base+1), c.log.ownEnd(read)
+	return first <= min(last, c.log.unloaded()) && (len(read) == 0 || read[0].Index > first)
+}
+
+// loaded takes entries that the host has read, as far as they are the log's.
+func (c *Core) loaded(entries []Entry) {
+	if c.log.load(entries); c.role != Leader {
+		return
+	}
+	piece := c.log.ownEnd(entries)
+	for k := range c.lead.peers {
+		if p := &c.lead.peers[k]; len(entriesFrom(piece, p.next)) > 0 {
+			p.piece = piece
+		}
+	}
+	c.replicate()
+}
+
+// hasNext reports whether the next entry for p is in memory or yet to be appended. If not, it asks for that entry.
+func (c *Core) hasNext(p *peer) bool {
+	if p.next > c.log.unloaded() {
+		p.piece = nil
+	} else if len(entriesFrom(p.piece, p.next)) == 0 {
+		c.askToLoad(p.next)
+		return false
+	}
+	return true
+}
+
+// nextBatch is log.batch for a peer that hasNext.
+func (c *Core) nextBatch(p *peer, max int) []Entry {
+	if p.next > c.log.unloaded() {
+		return c.log.batch(p.next, max)
+	}
+	return firstBytes(entriesFrom(p.piece, p.next), max)
+}
+
+// entriesFrom returns some consecutive entries from i on, or none unless they include i.
+func entriesFrom(es []Entry, i Index) []Entry {
+	if len(es) == 0 || i < es[0].Index || i > es[len(es)-1].Index {
+		return nil
+	}
+	return es[i-es[0].Index : len(es) : len(es)]
 }
 
 // discardUnloaded cuts the entries that are only on disk, if the newest snapshot covers them.
@@ -80,26 +134,34 @@ func (l *log) unload(end Index, keep int) {
 	l.drop(k, unloadParts)
 }
 
-// load is the reverse of unload, for some consecutive entries. A disk also has entries that were overwritten, so it
-// takes only those with the right term (§5.3).
-func (l *log) load(entries []Entry) {
+// ownEnd returns the last of some consecutive entries that are this log's, and are only on disk. A disk also has
+// entries that were overwritten, so it stops at one with a wrong term (§5.3).
+func (l *log) ownEnd(entries []Entry) []Entry {
 	for len(entries) > 0 && entries[len(entries)-1].Index > l.unloaded() {
 		entries = entries[:len(entries)-1]
 	}
 	k := len(entries)
-	for ; k > 0 && len(l.sizes) > 0; k-- {
+	for ; k > 0; k-- {
 		e := &entries[k-1]
-		if e.Index != l.unloaded() || e.Term != l.unloadedTerm(e.Index) {
+		if e.Index <= l.base || k < len(entries) && e.Index+1 != entries[k].Index || e.Term != l.unloadedTerm(e.Index) {
 			break
 		}
-		n := len(l.sizes) - 1
-		l.onDisk, l.sizes = l.onDisk-int(l.sizes[n]), l.sizes[:n:n]
-		if n := len(l.terms) - 1; l.terms[n].Index == e.Index {
-			l.terms = l.terms[:n:n]
-		}
 	}
-	if k < len(entries) {
-		l.entries, l.dead = append(entries[k:len(entries):len(entries)], l.entries...), 0
+	return entries[k:len(entries):len(entries)]
+}
+
+// load is the reverse of unload, for the ownEnd of some entries, if that reaches those in memory.
+func (l *log) load(entries []Entry) {
+	if entries = l.ownEnd(entries); len(entries) == 0 || entries[len(entries)-1].Index != l.unloaded() {
+		return
+	}
+	n := len(l.sizes) - len(entries)
+	for _, size := range l.sizes[n:] {
+		l.onDisk -= int(size)
+	}
+	l.sizes, l.entries, l.dead = l.sizes[:n:n], append(entries, l.entries...), 0
+	for k := len(l.terms) - 1; k >= 0 && l.terms[k].Index > l.unloaded(); k-- {
+		l.terms = l.terms[:k:k]
 	}
 	if len(l.sizes) == 0 {
 		l.sizes, l.terms = nil, nil

@@ -74,6 +74,43 @@ func TestUnload_NewLeaderLoadsForALaggard(t *testing.T) {
 	}
 }
 
+// Goal: a peer catches up by pieces of a limited size, and the leader's log gets only the last one into memory.
+func TestUnload_LaggardGetsPieces(t *testing.T) {
+	c, l, behind := unloadedLeader(t)
+	const limit = 3 * (10 + entryOverhead)
+	pieces := 0
+	c.until("the peer has all", 500, func() bool {
+		if first := l.load; first != 0 && first <= l.core.Unloaded() {
+			last := l.core.LoadEnd(first, limit)
+			read := l.disk.Entries[first-1 : last]
+			if len(firstBytes(read, limit)) != len(read) || l.core.Lacks(read, first, last) {
+				t.Fatalf("the piece from %d to %d is too large, or is not taken", first, last)
+			}
+			l.load, pieces = 0, pieces+1
+			c.step(l, Input{Kind: InputLoaded, Entries: read})
+		}
+		return c.equal(l, behind)
+	})
+	if n := len(l.core.log.entries); pieces < 6 || n > 6 || behind.disk.Snapshot.Index != 0 {
+		t.Errorf("%d pieces, %d entries in memory, and a snapshot at %d", pieces, n, behind.disk.Snapshot.Index)
+	}
+	if p := l.core.peer(behind.id); p.piece != nil {
+		t.Errorf("the leader keeps %d entries for the peer", len(p.piece))
+	}
+}
+
+// Goal: a piece with an overwritten entry counts as lacking, and the peer does not get that entry.
+func TestUnload_SendsNoOverwrittenPiece(t *testing.T) {
+	c, l, behind := unloadedLeader(t)
+	first, had := l.load, behind.core.log.last()
+	read := slices.Clone(l.disk.Entries[first-1 : first+3])
+	read[3].Term++
+	c.step(l, Input{Kind: InputLoaded, Entries: read})
+	if c.pass(20); !l.core.Lacks(read, first, first+3) || behind.core.log.last() != had {
+		t.Errorf("the peer's log has grown from %d to %d, or nothing is lacking", had, behind.core.log.last())
+	}
+}
+
 // Goal: of what the disk returns, an entry of another term is not taken, nor any before it.
 func TestUnload_TakesNoOverwrittenEntry(t *testing.T) {
 	c, l, _ := unloadedLeader(t)

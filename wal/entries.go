@@ -12,6 +12,9 @@ func (l *Log) Entries(group raft.GroupID, first, last raft.Index) (_ []raft.Entr
 	lacking := len(all)
 	_, e := l.durableExtent()
 	for n := e.last; lacking > 0 && err == nil && n >= max(e.needed, 1); n-- {
+		if n < e.last && !e.sealed[n-e.needed].hasUpTo(group, first+raft.Index(lacking)-1) {
+			continue
+		}
 		err = l.readEntries(n, e, group, first, all[:lacking])
 		for lacking > 0 && all[lacking-1].Index != 0 {
 			lacking--

@@ -52,6 +52,23 @@ func TestEntries_PreferTheLaterSegment(t *testing.T) {
 	}
 }
 
+// Goal: a complete segment that has only later entries is not read. Method: damage it.
+func TestEntries_SkipLaterSegments(t *testing.T) {
+	fs := NewMemFS()
+	l := mustOpen(t, fs, 2048)
+	for i := range raft.Index(12) {
+		ok(t, l.Append([]Record{{Group: 1, Write: raft.Write{Entries: entries(i+1, i+1, 400)}}}))
+	}
+	ok(t, l.Sync())
+	fs.Rot(l.path(2), 700, 1)
+	if got, err := l.Entries(1, 1, 2); err != nil || !slices.EqualFunc(got, entries(1, 2, 400), sameEntry) {
+		t.Errorf("%d entries, %v", len(got), err)
+	}
+	if _, err := l.Entries(1, 1, 12); !errors.Is(err, ErrDamaged) {
+		t.Errorf("the later segment is not damaged: %v", err)
+	}
+}
+
 // Goal: damage is reported, with the entries of the later segments.
 func TestEntries_EndAtDamage(t *testing.T) {
 	fs := NewMemFS()

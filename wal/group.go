@@ -14,6 +14,7 @@ type group struct {
 	runs     []run        // the terms of the entries after cut, as far as known
 	entries  []raft.Entry // while the log is being recovered
 	here     raft.Index   // highest index in the segment that is being written
+	low      raft.Index   // lowest index there, if here is not 0
 	changed  bool         // hard changed in that segment, so that its frames repeat it
 }
 
@@ -129,6 +130,9 @@ func (g *group) place(w *raft.Write) {
 		}
 	}
 	g.last = w.Entries[len(w.Entries)-1].Index
+	if g.here == 0 || first < g.low {
+		g.low = first
+	}
 	g.here = max(g.here, g.last)
 }
 

@@ -81,7 +81,7 @@ func (l *Log) continueIn(f File, end int64) (err error) {
 	l.seed, l.tally = bind(l.incarnation, l.number), tally{}
 	l.tail, l.synced, l.bufAt, l.proven = end, end, end, 0
 	for _, g := range l.sorted() {
-		g.changed, g.here = false, g.last
+		g.changed, g.here, g.low = false, g.last, 0
 	}
 	l.noteExtent()
 	return nil

@@ -97,8 +97,8 @@ func (l *Log) closed(number uint64) sealed {
 	s := sealed{number: number}
 	for _, g := range l.sorted() {
 		if g.here != 0 {
-			s.tops = append(s.tops, top{g, g.here})
-			g.here = 0
+			s.tops = append(s.tops, top{g, g.here, g.low})
+			g.here, g.low = 0, 0
 		}
 	}
 	return s

@@ -27,7 +27,8 @@ type extent struct {
 	oldest uint64 // as in the current segment's head; Open reads even free segments from there on
 	needed uint64 // the first segment that is not free
 	last   uint64
-	synced int64 // of the last
+	synced int64    // of the last
+	sealed []sealed // from needed on
 }
 
 var (
@@ -137,6 +138,7 @@ func (l *Log) renewSmall(name string) error {
 // noteExtent tells Scrub what is durable. The caller is the writer, and holds mu.
 func (l *Log) noteExtent() {
 	l.durable = extent{oldest: l.oldest, needed: l.number - uint64(len(l.sealed)), last: l.number, synced: l.synced}
+	l.durable.sealed = l.sealed
 	l.notePlace()
 }
 

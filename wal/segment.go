@@ -19,10 +19,20 @@ type sealed struct {
 	tops   []top
 }
 
-// top is the highest index of a group's entries in a segment.
+// top is the highest index of a group's entries in a segment, with the lowest.
 type top struct {
-	group *group
-	index raft.Index
+	group      *group
+	index, low raft.Index
+}
+
+// hasUpTo reports whether the segment may hold an entry of a group at i or before it.
+func (s *sealed) hasUpTo(id raft.GroupID, i raft.Index) bool {
+	for _, t := range s.tops {
+		if t.group.id == id && t.low <= i {
+			return true
+		}
+	}
+	return false
 }
 
 // needed reports whether the segment holds an entry that is not cut.

@@ -51,6 +51,8 @@ const (
 
 	// A snapshot may rest until the log has grown by one leisurePart of what makes the next one due.
 	leisurePart = 4
+	// pieceBytesDefault fills a peer's window twice, so that reading the disk does not slow its catch-up.
+	pieceBytesDefault = 16 << 20
 
 	// snapshotPiece is the size of the buffer for reading a snapshot.
 	snapshotPiece = 32 << 10

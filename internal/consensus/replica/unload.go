@@ -1,16 +1,21 @@
 package replica
 
-import "veche/raft"
+import (
+	"cmp"
+
+	"veche/raft"
+)
 
 // With GroupConfig.LogMemoryBytes, most applied entries are only on disk; see raft/unload.go. The Keeper reads them
 // again for a peer that lags, for the Repairer, and before a damaged log is written again. If it cannot, a snapshot
-// replaces them. Nothing is unloaded meanwhile, so one snapshot is enough.
+// replaces them. Nothing is unloaded meanwhile, so one snapshot is enough. For a peer, it reads one piece at a time.
 
 // loading is what waits for entries that are only on disk.
 type loading struct {
 	first   raft.Index // from which a peer needs them; 0 if none does
 	mend    bool       // the Repairer has asked for the log
 	whole   bool       // see WholeLog
+	rest    bool       // the disk has not returned a piece, so all that it still has is read
 	running bool       // the Keeper is reading
 	lost    bool       // the disk has not returned them all
 }
@@ -58,6 +63,9 @@ func (l *Loop) continueLoading(g *Group, now raft.Time, out *Effects) {
 	case last == base || first > last && !w.lost:
 		*w = loading{}
 	case !w.lost:
+		if !w.mend && !w.whole && !w.rest {
+			last = g.core.LoadEnd(first, cmp.Or(g.cfg.PieceBytes, pieceBytesDefault))
+		}
 		w.first, w.running = 0, true
 		out.Snapshots = append(out.Snapshots, &SnapshotWork{Group: g.id, kind: workLoad, first: first, last: last})
 	case !t.running && !t.failed: // after a failure, retryCapture decides
@@ -67,9 +75,13 @@ func (l *Loop) continueLoading(g *Group, now raft.Time, out *Effects) {
 
 // loaded handles the entries that the Keeper has read.
 func (l *Loop) loaded(g *Group, w *SnapshotWork, now raft.Time, out *Effects) {
+	piece := w.last < g.core.Unloaded()
 	l.step(g, now, raft.Input{Kind: raft.InputLoaded, Entries: w.log}, out)
-	base, _, _ := g.core.Log()
-	g.loading.running, g.loading.lost = false, g.core.Unloaded() > base && g.core.Unloaded() >= w.first
+	lacks := g.core.Lacks(w.log, w.first, w.last)
+	g.loading.running, g.loading.rest, g.loading.lost = false, lacks && piece, lacks && !piece
+	if g.loading.rest {
+		g.loading.first = w.first
+	}
 }
 
 // load reads the entries of w that are only on disk.

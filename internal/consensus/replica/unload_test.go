@@ -23,7 +23,7 @@ func (w *world) write(prefix string, commands int) {
 func unloaded(t *testing.T, tweak func(*GroupConfig)) (w *world, next, behind *node) {
 	t.Helper()
 	w = newWorld(t, 3, func(c *GroupConfig) {
-		if c.LogMemoryBytes = 1; tweak != nil {
+		if c.LogMemoryBytes, c.PieceBytes = 1, 300; tweak != nil {
 			tweak(c)
 		}
 	})
@@ -62,6 +62,9 @@ func TestUnload_LaggardCatchesUpUnderANewLeader(t *testing.T) {
 			n := w.tells(raft.EventSnapshotInstalled, behind.id, next.id)
 			if n != snapshots || w.tells(raft.EventSnapshotRecorded, next.id, 0) != n {
 				t.Errorf("%d snapshots were installed, want %d", n, snapshots)
+			}
+			if i := next.group.core.Unloaded(); snapshots == 0 && i < 55 {
+				t.Errorf("the leader has read all entries after %d at once", i)
 			}
 			if next.group.loading != (loading{}) {
 				t.Errorf("the leader still waits: %+v", next.group.loading)
