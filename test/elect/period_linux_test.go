@@ -79,8 +79,8 @@ func TestOncePer_SilentStarts(t *testing.T) {
 // Goal: a start whose claim was replaced does not run, although it gets the lock before it has read that.
 func TestOncePer_ChecksItsClaimBeforeItRuns(t *testing.T) {
 	s := newShell(t, 1, testbed.Options{})
-	lock := s.elect("job", "--", "sh", "-c", "echo runs; read -r _; "+s.veche+
-		" put job.claimed 'at 2000-01-01T00:00:00.000Z by b (B), done' --endpoints "+s.endpoints)
+	lock := s.elect("job", "--", "sh", "-c", `echo runs; read -r _; "$0" "$@"`,
+		s.veche, "put", "job.claimed", "at 2000-01-01T00:00:00.000Z by b (B), done", "--endpoints", s.endpoints)
 	lock.Out.Expect("runs")
 	waiter := s.cron("job", "")
 	waiter.Log.Await("msg=waiting")
