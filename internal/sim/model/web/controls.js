@@ -14,6 +14,8 @@ const narrow = matchMedia("(max-width: 899px), (max-height: 500px)");
 const panels = () =>
   [...document.querySelectorAll(".panel")].map((p) => /** @type {HTMLElement} */ (p));
 
+const voting = /^(became_candidate|vote_granted|vote_refused)$/;
+
 /** The panels by the keys that show them alone. */
 const panelKeys = ["cluster", "logs", "figure4", "figure5", "happened"];
 
@@ -97,14 +99,13 @@ export class Panels {
     this.show("");
   }
 
-  /** Brings in the reasons for the votes, once one is cast. @param {import("../../web/shared/types.js").Happening[]} all @param {number} heard */
+  /** Brings in the reasons for the votes, once a server asks for them. @param {import("../../web/shared/types.js").Happening[]} all @param {number} heard */
   voted(all, heard) {
     const p = $("p-events").classList;
     if (!this.told || p.contains("came")) return;
     const told = all.slice(0, heard),
       first = told.findIndex((h) => h.what === "beat"); // what precedes it only sets the stage
-    if (first < 0 || !told.slice(first).some((h) => /^vote_(granted|refused)$/.test(h.kind)))
-      return;
+    if (first < 0 || !told.slice(first).some((h) => voting.test(h.kind))) return;
     p.add("came");
     this.apply();
   }
