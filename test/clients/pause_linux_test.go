@@ -3,15 +3,19 @@
 package clients
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"slices"
+	"strconv"
+	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"veche/internal/dev/child"
 	"veche/internal/dev/testbed"
+	"veche/internal/dev/testenv"
 )
 
 // Goal: in local mode, no pause ends a term or makes a watchdog kill, and a term that is lost still runs out.
@@ -33,7 +37,12 @@ func TestLocal_APauseEndsNoTerm(t *testing.T) {
 			puppet := child.Start(t, cmd)
 			puppet.Out.Expect("ready")
 			puppet.Say("lead job")
-			puppet.Out.Expect("started job 2")
+			awaitTerm := func() int64 {
+				token, err := strconv.ParseInt(strings.TrimPrefix(puppet.Out.Await(), "started job "), 10, 64)
+				testenv.Check(t, err)
+				return token
+			}
+			token := awaitTerm()
 			started()
 			first := steward()
 			for _, pids := range [][]int{{cmd.Process.Pid}, {first}, {cmd.Process.Pid, first}} {
@@ -46,9 +55,11 @@ func TestLocal_APauseEndsNoTerm(t *testing.T) {
 				puppet.Out.Expect("valid job true")
 			}
 			signalAll(syscall.SIGKILL, first)
-			puppet.Out.Expect("ended job 2")
+			puppet.Out.Expect(fmt.Sprint("ended job ", token))
 			if language == "Erlang" { // it kills the job at the deadline
-				puppet.Out.Expect("started job 2")
+				if next := awaitTerm(); next <= token {
+					t.Errorf("the new steward gives the token %d after %d", next, token)
+				}
 				return
 			}
 			<-time.After(ttl)
