@@ -33,15 +33,22 @@ class Block:
         return method and weakref.ref(method, callback)
 
 
-async def _keeping(bound: Callable[..., Any], *arguments: object) -> object:
-    """Keep a lookup of __aexit__ until its coroutine has ended.
+_awaited: dict[weakref.ref[Any], object] = {}  # lookups of __aexit__, by their coroutines
+
+
+def _keeping(lookup: list[weakref.ref[Any]], method: Callable[..., Any], *arguments: object) -> object:
+    """Call __aexit__, and keep its lookup for as long as the coroutine exists.
 
     After a block without an exception, the interpreter drops the lookup before that coroutine begins.
+    No variable refers to either of them afterwards, since a traceback may keep this frame.
     """
+    made: list[Any] = []
     try:
-        return await bound(*arguments)
+        made.append(method(*arguments))
+        _awaited[weakref.ref(made[0], _awaited.pop)] = lookup[0]()
+        return made.pop()
     finally:
-        del bound  # a traceback may keep this frame
+        made.clear()
 
 
 class _Exit:
@@ -51,10 +58,13 @@ class _Exit:
     def __get__(self, block: Block | None, owner: type | None = None) -> Callable[..., object]:
         if block is None:
             return self._method
-        bound = functools.partial(self._method, block)  # unlike a function, no traceback refers to it
-        block._exits[threading.get_ident()] = weakref.ref(bound)
+        lookup: list[weakref.ref[Any]] = []
+        method = self._method
         if self._awaited:
-            return functools.partial(_keeping, bound)
+            method = functools.partial(_keeping, lookup, method)
+        bound = functools.partial(method, block)  # unlike a function, no traceback refers to it
+        lookup.append(weakref.ref(bound))
+        block._exits[threading.get_ident()] = lookup[0]
         return bound
 
     def __call__(self, *arguments: object) -> object:
