@@ -43,13 +43,17 @@ func (s *Service) HashKV(ctx context.Context, at store.Revision) (KeysHash, erro
 					return false
 				}
 				var b [48]byte
-				for i, n := range [...]int64{int64(len(kv.Key)), int64(len(kv.Value)), int64(kv.CreateRevision), int64(kv.ModRevision), kv.Version, int64(kv.Lease)} {
+				value := kv.Bytes()
+				for i, n := range [...]int64{
+					int64(len(kv.Key)), int64(len(value)), int64(kv.CreateRevision), int64(kv.ModRevision),
+					kv.Version, int64(kv.Lease),
+				} {
 					binary.LittleEndian.PutUint64(b[8*i:], uint64(n))
 				}
 				sum.Write(b[:])
 				sum.Write(kv.Key)
-				sum.Write(kv.Bytes())
-				size += len(b) + len(kv.Key) + len(kv.Value)
+				sum.Write(value)
+				size += len(b) + len(kv.Key) + len(value)
 				return true
 			})
 		})

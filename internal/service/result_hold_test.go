@@ -51,7 +51,7 @@ func TestResult_GivesWayToTheDisk(t *testing.T) {
 			collect()
 		}})
 		res, _, err := s.Put(ctx, put)
-		if short && err != ErrResultDropped || !short && (err != nil || len(res.Prev.Value) != 1000) {
+		if short && err != ErrResultDropped || !short && (err != nil || len(res.Prev.Bytes()) != 1000) {
 			t.Errorf("short %v: %v", short, err)
 		}
 		if collect(); engine.Len() != 1 {

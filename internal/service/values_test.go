@@ -66,8 +66,8 @@ func TestRange_WaitsForTheDiskInParallel(t *testing.T) {
 			t.Fatalf("%d keys in %v of virtual time: %v", len(res.KVs), took, err)
 		}
 		for i, kv := range res.KVs {
-			if !bytes.Equal(kv.Value, value(i)) {
-				t.Fatalf("key %s has %q", kv.Key, kv.Value)
+			if !bytes.Equal(kv.Bytes(), value(i)) {
+				t.Fatalf("key %s has %q", kv.Key, kv.Bytes())
 			}
 		}
 		engine.panicAt = keys

@@ -130,7 +130,7 @@ func (w *World) Values(i, most int, each func(key, value []byte)) {
 		return
 	}
 	for k := range res.KVs {
-		each(res.KVs[k].Key, res.KVs[k].Value)
+		each(res.KVs[k].Key, res.KVs[k].Bytes())
 	}
 }
 

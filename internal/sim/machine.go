@@ -85,7 +85,7 @@ func (m *machine) value(key []byte) ([]byte, bool) {
 	if weather {
 		_ = res.KVs[0].Load(m.disk) // the Disk reports its errors
 	}
-	return bytes.Clone(res.KVs[0].Value), true
+	return bytes.Clone(res.KVs[0].Bytes()), true
 }
 
 // version returns how often a key was put since it was created, or 0 if it does not exist.

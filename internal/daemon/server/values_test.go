@@ -144,7 +144,7 @@ func versionsIn(snapshot io.Reader) (text string) {
 	s, err := store.Restore(snapshot)
 	for at := store.Revision(1); err == nil && at <= s.Revision(); at++ {
 		err = s.Scan([]byte{0}, []byte{0}, at, func(kv *store.KeyValue) bool {
-			text += fmt.Sprintln(at, string(kv.Key), string(kv.Value))
+			text += fmt.Sprintln(at, string(kv.Key), string(kv.Bytes()))
 			return true
 		})
 	}

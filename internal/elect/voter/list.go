@@ -188,7 +188,8 @@ func (m *member) storedFixed() (ids []raft.NodeID) {
 	m.Host.View(func(sm host.StateMachine) {
 		res, _ := service.StoreOf(sm).Range(&store.Range{Key: []byte(fixedKey)}) // a read of the present does not fail
 		for _, kv := range res.KVs {
-			for word := range strings.FieldsSeq(string(kv.Value)) {
+			list, _ := kv.Value() // only a long one can be on disk, and that is no list
+			for word := range strings.FieldsSeq(string(list)) {
 				id, _ := strconv.ParseUint(word, 16, 64) // any other word is replaced
 				ids = append(ids, raft.NodeID(max(id, 1)))
 			}

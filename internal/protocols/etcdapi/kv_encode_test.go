@@ -14,7 +14,8 @@ import (
 func TestKVFormat_DecodesAlike(t *testing.T) {
 	for _, valueBytes := range []int{0, 100, 1000} {
 		res := &store.RangeResult{Count: 9, More: true, KVs: []store.KeyValue{
-			{Key: []byte("a"), Value: make([]byte, valueBytes), CreateRevision: 2, ModRevision: 1 << 40, Version: 300, Lease: -7},
+			store.KeyValue{Key: []byte("a"), CreateRevision: 2, ModRevision: 1 << 40, Version: 300, Lease: -7}.
+				WithValue(make([]byte, valueBytes)),
 			{Key: []byte{0xff}, CreateRevision: 3, ModRevision: 3, Version: 1},
 		}}
 		header := &pb.ResponseHeader{Revision: 5}

@@ -107,7 +107,7 @@ func (k *kvService) scanPart(ctx context.Context, q *store.Range, load bool) (pa
 		}
 		out := *kv
 		if q.KeysOnly {
-			out.Value = nil
+			out = out.WithValue(nil)
 		}
 		if out.OnDisk() {
 			onDisk += int64(out.ValueSize())

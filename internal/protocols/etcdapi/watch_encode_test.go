@@ -21,10 +21,10 @@ func TestEncodeEvents_IsProtobuf(t *testing.T) {
 			return rapid.SampledFrom([]int64{0, 1, 127, 128, 1 << 40, -1}).Draw(t, what)
 		}
 		kv := func() *store.KeyValue {
-			return &store.KeyValue{
-				Key: append([]byte{'k'}, some.Draw(t, "key")...), Value: some.Draw(t, "value"), CreateRevision: store.Revision(number("create")),
+			return new(store.KeyValue{
+				Key: append([]byte{'k'}, some.Draw(t, "key")...), CreateRevision: store.Revision(number("create")),
 				ModRevision: store.Revision(number("mod")), Version: number("version"), Lease: store.Lease(number("lease")),
-			}
+			}.WithValue(some.Draw(t, "value")))
 		}
 		header := service.Header{Cluster: 1 << 63, Member: 5, Revision: store.Revision(number("revision")), Term: 3}
 		want := &pb.WatchResponse{

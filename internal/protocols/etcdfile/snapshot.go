@@ -156,7 +156,10 @@ func (s *Snapshot) valueOf(kv *store.KeyValue) ([]byte, error) {
 		return s.blank[:kv.ValueSize()], nil
 	}
 	kv, err := s.store.Loaded(kv)
-	return kv.Value, err
+	if err != nil {
+		return nil, err
+	}
+	return kv.Bytes(), nil
 }
 
 // recreates reports whether a put creates a key that its transaction has deleted. etcd needs

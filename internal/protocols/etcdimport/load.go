@@ -54,7 +54,7 @@ func withinMemory(size int64, add func(store.Revision, []store.Change) error) fu
 	load := memory.Find().Begin()
 	return func(at store.Revision, changes []store.Change) error {
 		for _, c := range changes {
-			bytes := len(c.KV.Key) + len(c.KV.Value) + recordBytes
+			bytes := len(c.KV.Key) + len(c.KV.Bytes()) + recordBytes
 			if size -= int64(bytes); !load.Add(bytes) {
 				return load.Err(max(size, 0))
 			}
@@ -139,6 +139,7 @@ func decodeChange(key, value []byte) (store.Revision, *store.KeyValue, error) {
 	case len(kv.Value) == 0:
 		kv.Value = nil
 	}
-	return at.Revision, &store.KeyValue{Key: kv.Key, Value: kv.Value, CreateRevision: store.Revision(kv.CreateRevision),
-		ModRevision: at.Revision, Version: kv.Version, Lease: store.Lease(kv.Lease)}, nil
+	version := store.KeyValue{Key: kv.Key, CreateRevision: store.Revision(kv.CreateRevision),
+		ModRevision: at.Revision, Version: kv.Version, Lease: store.Lease(kv.Lease)}
+	return at.Revision, new(version.WithValue(kv.Value)), nil
 }

@@ -124,6 +124,6 @@ func (v *verifier) get(key []byte, at store.Revision) *store.KeyValue {
 
 // same reports whether a version of the store, which may be nil, is one of the file.
 func same(a, b *store.KeyValue) bool {
-	return a != nil && bytes.Equal(a.Key, b.Key) && a.HasValue(b.Value) &&
+	return a != nil && bytes.Equal(a.Key, b.Key) && a.HasValue(b.Bytes()) &&
 		a.CreateRevision == b.CreateRevision && a.ModRevision == b.ModRevision && a.Version == b.Version && a.Lease == b.Lease
 }

@@ -120,8 +120,8 @@ func (l *Ledger) begin(s *store.Store, name string, after store.Revision, date i
 	if t.TTL = 1000 * lease.TTL; lease.Unset {
 		t.TTL = int64(lease.Left) // which is not rounded up
 	}
-	if !kv.OnDisk() {
-		t.Master = Cut(string(kv.Value[:min(len(kv.Value), TextMax+1)]))
+	if value, loaded := kv.Value(); loaded {
+		t.Master = Cut(string(value[:min(len(value), TextMax+1)]))
 	}
 	if kv.CreateRevision > after {
 		t.Since = date
@@ -228,7 +228,7 @@ func (l *Ledger) written(name string, token int64, c store.Change) {
 		return
 	}
 	own := &l.unwritten[name][at]
-	if t, ok := ParseRecord(c.KV.Key, c.KV.Value); ok && own.Reason != "" && t.Reason == "" {
+	if t, ok := recordOf(c.KV); ok && own.Reason != "" && t.Reason == "" {
 		own.Since = t.Since
 	} else if !ok || t.Dated || !own.Dated || own.Reason != Lost {
 		l.forget(name, at)

@@ -27,7 +27,7 @@ func merge(s *store.Store, terms []Term, q Query) []Term {
 		newer[string(keyOf(t.Election, t.Token))] = true
 	}
 	for _, kv := range records(s, q) {
-		t, ok := ParseRecord(kv.Key, kv.Value)
+		t, ok := recordOf(kv)
 		if !ok || newer[string(kv.Key)] || q.Election != "" && t.Election != q.Election {
 			continue
 		}

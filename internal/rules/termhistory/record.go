@@ -61,6 +61,15 @@ func ParseRecord(key, value []byte) (t Term, ok bool) {
 	return t, ok
 }
 
+// recordOf is ParseRecord for a version in a store. A record is too short to be on disk.
+func recordOf(kv *store.KeyValue) (Term, bool) {
+	value, loaded := kv.Value()
+	if !loaded {
+		return Term{}, false
+	}
+	return ParseRecord(kv.Key, value)
+}
+
 // Records returns how many keys of a store belong to the history.
 func Records(s *store.Store) int { return count(s, Prefix, prefixEnd) }
 
@@ -75,6 +84,6 @@ func scan(s *store.Store, start, end []byte, each func(*store.KeyValue)) {
 }
 
 func stored(s *store.Store, election string, token int64) (t Term, ok bool) {
-	scan(s, keyOf(election, token), nil, func(kv *store.KeyValue) { t, ok = ParseRecord(kv.Key, kv.Value) })
+	scan(s, keyOf(election, token), nil, func(kv *store.KeyValue) { t, ok = recordOf(kv) })
 	return t, ok
 }

@@ -92,5 +92,6 @@ func queueReport(s *store.Store, name string, budget *int) (api.QueueReport, boo
 // valueOf returns the value of a version, or nothing if it cannot be read.
 func valueOf(s *store.Store, kv *store.KeyValue) []byte {
 	kv, _ = s.Loaded(kv)
-	return kv.Value
+	value, _ := kv.Value()
+	return value
 }

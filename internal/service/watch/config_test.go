@@ -67,10 +67,10 @@ func (m *member) EventSize(c store.Change, prev *store.KeyValue) int {
 
 func (*member) AppendEvent(b []byte, c store.Change, prev *store.KeyValue, appendValue func(b, value []byte) []byte) []byte {
 	if b = fmt.Appendf(b, "%s@%d", c.KV.Key, c.Revision); !c.Deleted() {
-		b = appendValue(b, c.KV.Value)
+		b = appendValue(b, c.KV.Bytes())
 	}
 	if prev != nil {
-		b = appendValue(b, prev.Value)
+		b = appendValue(b, prev.Bytes())
 	}
 	return append(b, ' ')
 }

@@ -116,7 +116,7 @@ func (w *world) work(f func()) {
 		if m := pick(w, w.machines).member; m != nil {
 			res, _ := m.store.Range(&store.Range{Key: someKey(w)})
 			for _, kv := range res.KVs {
-				if err := kv.Load(m.disk); err == nil && bytes.Count(kv.Value, kv.Value[:1]) != store.SmallValueMax+50 {
+				if err := kv.Load(m.disk); err == nil && bytes.Count(kv.Bytes(), kv.Bytes()[:1]) != store.SmallValueMax+50 {
 					w.failf("member %d returns a value that no client wrote", m.id)
 				}
 			}
@@ -301,7 +301,10 @@ func (w *world) problemOf(on *machine) string {
 	}
 	for _, id := range idsOf(m.store) {
 		value, err := m.engine.Get(id)
-		intact := id.Matches(value) || err != nil && id.Matches(m.store.VersionOf(id).Value)
+		if err != nil {
+			value, _ = m.store.VersionOf(id).Value()
+		}
+		intact := id.Matches(value)
 		if lost := m.store.Lost().Has(id); lost == intact {
 			return fmt.Sprintf("on member %d, %v is lost: %v, intact: %v; %+v", m.id, id, lost, intact, m.disk.Health())
 		}

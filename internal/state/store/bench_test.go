@@ -124,7 +124,7 @@ func BenchmarkRestore(b *testing.B) {
 
 // The cost of the digest in a put: the new version, and the end of the old one.
 func BenchmarkDigest_Version(b *testing.B) {
-	kv := &KeyValue{Key: benchKey(nil, 1), Value: make([]byte, 128), CreateRevision: 2, ModRevision: 3, Version: 2}
+	kv := &KeyValue{Key: benchKey(nil, 1), value: make([]byte, 128), CreateRevision: 2, ModRevision: 3, Version: 2}
 	b.ReportAllocs()
 	var sum uint64
 	for b.Loop() {

@@ -14,7 +14,7 @@ func ExampleStore_Apply() {
 	}
 	now, _ := s.Range(&store.Range{Key: []byte("leader")})
 	then, _ := s.Range(&store.Range{Key: []byte("leader"), Revision: 2})
-	fmt.Printf("now %s, at revision 2 %s\n", now.KVs[0].Value, then.KVs[0].Value)
+	fmt.Printf("now %s, at revision 2 %s\n", now.KVs[0].Bytes(), then.KVs[0].Bytes())
 	// Output: now bob, at revision 2 alice
 }
 
@@ -31,7 +31,7 @@ func ExampleEncodeTxn() {
 		if res.Txn.Succeeded {
 			fmt.Printf("%s has the lock at revision %d\n", who, res.Txn.Revision)
 		} else {
-			fmt.Printf("%s waits for %s\n", who, res.Txn.Responses[0].Range.KVs[0].Value)
+			fmt.Printf("%s waits for %s\n", who, res.Txn.Responses[0].Range.KVs[0].Bytes())
 		}
 	}
 	take("alice")

@@ -13,7 +13,7 @@ func TestDigest_TellsEveryPart(t *testing.T) {
 	s.Apply(EncodePut(nil, &Put{Key: []byte("a"), Value: []byte("z")}))
 	for name, change := range map[string]func(kv *KeyValue){
 		"key":     func(kv *KeyValue) { kv.Key = []byte("c") },
-		"value":   func(kv *KeyValue) { kv.Value = []byte("Y") },
+		"value":   func(kv *KeyValue) { kv.value = []byte("Y") },
 		"create":  func(kv *KeyValue) { kv.CreateRevision-- },
 		"mod":     func(kv *KeyValue) { kv.ModRevision++ },
 		"version": func(kv *KeyValue) { kv.Version++ },

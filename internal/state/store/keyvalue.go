@@ -11,7 +11,7 @@ type Lease int64
 // and must not be modified.
 type KeyValue struct {
 	Key            []byte
-	Value          []byte   // nil when empty. It may be a stub, so read it with Bytes
+	value          []byte   // nil when empty. It may be a stub; see stub.go
 	CreateRevision Revision // of the put that created the key
 	ModRevision    Revision // of the put that created this version
 	Version        int64    // number of puts since the key was created

@@ -73,7 +73,6 @@ func (l *Loader) Add(at Revision, changes []Change) error {
 		case kv.CreateRevision < 1 || kv.CreateRevision > at || kv.Version < 1:
 			return &LoadError{[]Change{c}, errLoadVersion}
 		default:
-			kv.Value = slices.Clip(kv.Value) // so that an empty one is no stub
 			if prev != nil {
 				kv.Key = prev.Key
 				w.retire(prev, kv.CreateRevision == at)

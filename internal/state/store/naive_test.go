@@ -253,12 +253,12 @@ func (n *naiveStore) status() (lines []string) {
 
 func (n *naiveStore) put(p *Put, begin Revision) PutResult {
 	rev := begin + 1
-	kv := KeyValue{Key: p.Key, Value: p.Value, CreateRevision: rev, ModRevision: rev, Version: 1, Lease: p.Lease}
+	kv := KeyValue{Key: p.Key, value: p.Value, CreateRevision: rev, ModRevision: rev, Version: 1, Lease: p.Lease}
 	prev := n.at(string(p.Key), rev)
 	if prev != nil {
 		kv.CreateRevision, kv.Version = prev.CreateRevision, prev.Version+1
 		if p.IgnoreValue {
-			kv.Value = prev.Value
+			kv.value = prev.value
 		}
 		if p.IgnoreLease {
 			kv.Lease = prev.Lease
@@ -327,7 +327,7 @@ func naiveAnswer(r *Range, kvs []KeyValue) RangeResult {
 		order := [5]int{
 			bytes.Compare(a.Key, b.Key), cmp.Compare(a.Version, b.Version),
 			cmp.Compare(a.CreateRevision, b.CreateRevision), cmp.Compare(a.ModRevision, b.ModRevision),
-			bytes.Compare(a.Value, b.Value),
+			bytes.Compare(a.value, b.value),
 		}[r.SortTarget]
 		if r.SortOrder == SortDescend {
 			return -order
@@ -339,7 +339,7 @@ func naiveAnswer(r *Range, kvs []KeyValue) RangeResult {
 	}
 	for i := range res.KVs {
 		if r.KeysOnly {
-			res.KVs[i].Value = nil
+			res.KVs[i].value = nil
 		}
 	}
 	return res
@@ -444,7 +444,7 @@ func (n *naiveStore) branch(t *Txn) (bool, []Op) {
 		for _, kv := range kvs {
 			order := [5]int{
 				cmp.Compare(kv.Version, c.Number), cmp.Compare(int64(kv.CreateRevision), c.Number),
-				cmp.Compare(int64(kv.ModRevision), c.Number), bytes.Compare(kv.Value, c.Value),
+				cmp.Compare(int64(kv.ModRevision), c.Number), bytes.Compare(kv.value, c.Value),
 				cmp.Compare(int64(kv.Lease), c.Number),
 			}[c.Target]
 			if ![4]bool{order == 0, order > 0, order < 0, order != 0}[c.Result] {
@@ -611,6 +611,6 @@ func show(r Result) string {
 func showKVs(b *strings.Builder, kvs []KeyValue) {
 	for _, kv := range kvs {
 		fmt.Fprintf(b, " %q=%q(create %d mod %d version %d lease %d)",
-			kv.Key, kv.Value, kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease)
+			kv.Key, kv.value, kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease)
 	}
 }

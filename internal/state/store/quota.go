@@ -74,9 +74,9 @@ func (s *Store) GrowthBy(command []byte) (size, large int64) {
 func (s *Store) growthOf(o Op) (size, large int64) {
 	switch {
 	case o.Put != nil:
-		kv := KeyValue{Key: o.Put.Key, Value: slices.Clip(o.Put.Value)}
+		kv := KeyValue{Key: o.Put.Key, value: slices.Clip(o.Put.Value)}
 		if o.Put.IgnoreValue {
-			kv.Value = cmp.Or(s.newest(kv.Key), &kv).Value
+			kv.value = cmp.Or(s.newest(kv.Key), &kv).value
 		}
 		return kv.size(), kv.large()
 	case o.Txn != nil:

@@ -135,7 +135,7 @@ func (res *RangeResult) add(r *Range, kv *KeyValue) bool {
 		return false
 	}
 	if res.KVs = append(res.KVs, *kv); r.KeysOnly {
-		res.KVs[len(res.KVs)-1].Value = nil
+		res.KVs[len(res.KVs)-1].value = nil
 	}
 	return true
 }

@@ -69,7 +69,7 @@ func (r *Range) less(a, b *KeyValue) bool {
 	case SortByMod:
 		c = cmp.Compare(a.ModRevision, b.ModRevision)
 	case SortByValue:
-		c = bytes.Compare(a.Value, b.Value)
+		c = bytes.Compare(a.value, b.value)
 	}
 	if c != 0 {
 		return (c < 0) != (r.SortOrder == SortDescend)

@@ -90,7 +90,7 @@ type pagedStub struct {
 // readPaged returns the value of a version that is Paged.
 func (kv *KeyValue) readPaged(from Pager) ([]byte, error) {
 	value, err := from.ReadPage(kv.stubPlace(), kv.pageOffset(), kv.ValueSize(), kv.valueHash())
-	runtime.KeepAlive(kv.Value)
+	runtime.KeepAlive(kv.value)
 	return value, err
 }
 
@@ -198,16 +198,16 @@ func (h *shelf) resolve(kv *KeyValue) {
 	page, offset := h.find(kv)
 	size := kv.ValueSize()
 	if page < 0 {
-		kv.Value = h.tail[kv.stubPlace()%pageLanes][offset:][:size:size]
+		kv.value = h.tail[kv.stubPlace()%pageLanes][offset:][:size:size]
 		return
 	}
 	p := &h.pages[page]
 	if data := p.InMemory(); data != nil {
-		kv.Value = data[offset:][:size:size]
+		kv.value = data[offset:][:size:size]
 		return
 	}
 	stub := &pagedStub{page: p.Page}
-	kv.Value = stub.paged(size, kv.valueHash(), p.Number(), offset)
+	kv.value = stub.paged(size, kv.valueHash(), p.Number(), offset)
 }
 
 // drop drops the pages whose versions have all ended up to a revision.

@@ -88,7 +88,7 @@ func (c *shelfScan) read(run []shelfRead) {
 	for _, r := range run {
 		if value := c.part[int(r.offset)-from : r.end()-from]; xxhash.Sum64(value) == r.kv.valueHash() {
 			c.values = append(c.values, value...)
-			r.kv.Value = slices.Clip(c.values[len(c.values)-len(value):])
+			r.kv.value = slices.Clip(c.values[len(c.values)-len(value):])
 		}
 	}
 }

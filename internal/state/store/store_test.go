@@ -150,7 +150,7 @@ func TestApply_KeepsTheCommandForALargeValue(t *testing.T) {
 		if err != nil || len(res.KVs) != 1 || string(res.KVs[0].Key) != "key" {
 			t.Fatalf("%s: %v, %v", c.name, res, err)
 		}
-		if kept := res.KVs[0].Value[0] != 'v'; kept != c.kept {
+		if kept := res.KVs[0].value[0] != 'v'; kept != c.kept {
 			t.Errorf("%s: the command is kept: %v", c.name, kept)
 		}
 	}

@@ -6,11 +6,11 @@ import (
 	"github.com/cespare/xxhash/v2"
 )
 
-// A version whose value is not at hand has a stub in its place: a Value without a length, whose data are in its
+// A version whose value is not at hand has a stub in its place: a value without a length, whose data are in its
 // capacity. A field of KeyValue would cost every version 16 bytes, even in a store without Values. Only this file
 // knows the layouts.
 
-// A form says what the Value of a version is. That of a stub is its capacity.
+// A form says what the value of a version is. That of a stub is its capacity.
 type form int
 
 const (
@@ -31,24 +31,50 @@ const (
 // nameMark is the memory behind formName.
 var nameMark [formName]byte
 
-// form returns the form of the Value.
+// form returns the form of the value.
 func (kv *KeyValue) form() form {
-	if len(kv.Value) > 0 {
+	if len(kv.value) > 0 {
 		return formBytes
 	}
-	switch f := form(cap(kv.Value)); {
+	switch f := form(cap(kv.value)); {
 	case f == formStored, f == formLent, f == formShelved, f == formPaged:
 		return f
-	case f == formName && &kv.Value[:1][0] == &nameMark[0]:
+	case f == formName && &kv.value[:1][0] == &nameMark[0]:
 		return f
 	}
 	return formBytes
 }
 
-// Bytes returns the value. It panics if that is OnDisk, since a request had better fail than return an empty one.
+// Value returns the value, or false if it has yet to be loaded.
+func (kv *KeyValue) Value() (value []byte, loaded bool) {
+	if kv.form() != formBytes {
+		return nil, false
+	}
+	return kv.value, true
+}
+
+// Bytes is Value for a version that must be loaded. It panics otherwise, since a request had better fail than return
+// an empty value.
 func (kv *KeyValue) Bytes() []byte {
-	must(kv.form() == formBytes, "a value was not loaded")
-	return kv.Value
+	value, loaded := kv.Value()
+	must(loaded, "a value was not loaded")
+	return value
+}
+
+// WithValue returns the version with another value, which is never taken for a stub.
+func (kv KeyValue) WithValue(value []byte) KeyValue {
+	kv.value = value[:len(value):len(value)]
+	return kv
+}
+
+// Unpaged returns what a store has given as the memory of a value, and reads that if it is Paged. It returns nil if
+// that fails.
+func Unpaged(memory []byte, from Values) []byte {
+	kv := KeyValue{value: memory}
+	if kv.Paged() && kv.Load(from) != nil {
+		return nil
+	}
+	return kv.value
 }
 
 // OnDisk reports whether the value has yet to be loaded; see Load.
@@ -60,30 +86,30 @@ func (kv *KeyValue) Paged() bool { return kv.form() == formPaged }
 // ValueSize returns the length of the value, even if it is on disk.
 func (kv *KeyValue) ValueSize() int {
 	if kv.OnDisk() {
-		return int(binary.BigEndian.Uint32(kv.Value[:4]))
+		return int(binary.BigEndian.Uint32(kv.value[:4]))
 	}
-	return len(kv.Value)
+	return len(kv.value)
 }
 
 func (kv *KeyValue) valueHash() uint64 {
 	if kv.OnDisk() {
-		return binary.BigEndian.Uint64(kv.Value[4:formStored])
+		return binary.BigEndian.Uint64(kv.value[4:formStored])
 	}
-	return xxhash.Sum64(kv.Value)
+	return xxhash.Sum64(kv.value)
 }
 
 // stubPlace returns the revision of formLent, the place of formShelved, or the page of formPaged.
-func (kv *KeyValue) stubPlace() uint64 { return binary.BigEndian.Uint64(kv.Value[formStored:formLent]) }
+func (kv *KeyValue) stubPlace() uint64 { return binary.BigEndian.Uint64(kv.value[formStored:formLent]) }
 
 // pageOffset returns the offset of formPaged.
 func (kv *KeyValue) pageOffset() int {
-	return int(binary.BigEndian.Uint32(kv.Value[formLent:formPaged]))
+	return int(binary.BigEndian.Uint32(kv.value[formLent:formPaged]))
 }
 
 // nameOf returns a KeyValue of formName.
-func nameOf(key []byte) KeyValue { return KeyValue{Key: key, Value: nameMark[:0]} }
+func nameOf(key []byte) KeyValue { return KeyValue{Key: key, value: nameMark[:0]} }
 
-// newStub returns a Value of formStored.
+// newStub returns a value of formStored.
 func newStub(size int, hash uint64) []byte { return stubIn(make([]byte, formStored), size, hash) }
 
 func stubIn(room []byte, size int, hash uint64) []byte {

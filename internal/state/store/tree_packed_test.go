@@ -69,7 +69,7 @@ func TestPacked_CopiesNoLargeCommandAndNoLongKey(t *testing.T) {
 		if checkTree(t, &s.past); packed != c.packed {
 			t.Errorf("%s: %d versions are packed, want %d", name, packed, c.packed)
 		}
-		large, hasValue := s.changes.last.changes, func(c Change) bool { return c.KV.Value != nil }
+		large, hasValue := s.changes.last.changes, func(c Change) bool { return c.KV.value != nil }
 		if len(large) >= pieceChanges && slices.ContainsFunc(large[:packed], hasValue) {
 			t.Errorf("%s: the log keeps values that the shelf has", name)
 		}
@@ -111,8 +111,8 @@ func TestPacked_CompactionKeepsLaterPages(t *testing.T) {
 		if first > int64(at-2)*1000 {
 			t.Fatalf("the value of revision %d is dropped", at)
 		}
-		if got := s.versionAt([]byte("k"), at); string(got.Value) != value(at) || pages > int(300-at)*1000/pageBytes+1 {
-			t.Fatalf("at revision %d: %d pages, and the value %q", at, pages, bytes.TrimSpace(got.Value))
+		if got := s.versionAt([]byte("k"), at); string(got.value) != value(at) || pages > int(300-at)*1000/pageBytes+1 {
+			t.Fatalf("at revision %d: %d pages, and the value %q", at, pages, bytes.TrimSpace(got.value))
 		}
 	}
 }

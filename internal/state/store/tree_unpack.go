@@ -114,10 +114,10 @@ func (v *unpacked) set(c *leafReader, key []byte) {
 	v.KeyValue = c.numbers(key)
 	switch value, size := c.bytes[c.value:], int(c.size); {
 	case c.flags&packedShelved != 0:
-		v.Value = v.stub.placed(formShelved, size, binary.BigEndian.Uint64(value), uint64(c.place))
+		v.value = v.stub.placed(formShelved, size, binary.BigEndian.Uint64(value), uint64(c.place))
 	case c.flags&packedStub != 0:
-		v.Value = v.stub.stored(size, binary.BigEndian.Uint64(value))
+		v.value = v.stub.stored(size, binary.BigEndian.Uint64(value))
 	case size > 0:
-		v.Value = value[:size:size]
+		v.value = value[:size:size]
 	}
 }

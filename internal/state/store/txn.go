@@ -166,7 +166,7 @@ func (c *Compare) matches(kv *KeyValue) bool {
 	case CompareLease:
 		order = cmp.Compare(int64(kv.Lease), c.Number)
 	case CompareValue:
-		order = bytes.Compare(kv.Value, c.Value)
+		order = bytes.Compare(kv.value, c.Value)
 	}
 	return c.allows(order)
 }

@@ -37,7 +37,7 @@ func (d *Disk) lookUp(id store.ValueID, view func(func())) (l local) {
 // be applied meanwhile.
 func (d *Disk) otherCopy(id store.ValueID) []byte {
 	source, value := d.store.SourceOf(id)
-	if value = d.unpaged(value); source != nil && len(value) == 0 {
+	if value = store.Unpaged(value, d); source != nil && len(value) == 0 {
 		value, _ = d.read(source) // the Disk reports its errors
 	}
 	if !id.Matches(value) {

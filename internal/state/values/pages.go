@@ -163,15 +163,6 @@ func (d *Disk) PeekPage(number uint64, offset int, into []byte) {
 	}
 }
 
-// unpaged returns what a store has given as the memory of a value, and reads that if it is Paged.
-func (d *Disk) unpaged(memory []byte) []byte {
-	if kv := (store.KeyValue{Value: memory}); kv.Paged() {
-		_ = kv.Load(d) // the Disk reports its errors
-		return kv.Value
-	}
-	return memory
-}
-
 // read returns some bytes of a page in a file, if they have a hash.
 func (at *pagePlace) read(offset, size int, hash uint64) ([]byte, error) {
 	data := make([]byte, size)

@@ -314,8 +314,8 @@ func TestPages_AreFreedAfterTheirLastReader(t *testing.T) {
 	if m.ok(m.TendPages()); before < 150_000 || m.fs.Used() > pagedRecent {
 		t.Errorf("the file had %d bytes, and has %d", before, m.fs.Used())
 	}
-	if m.ok(old.Load(m.Disk)); strings.TrimSpace(string(old.Value)) != "1" {
-		t.Errorf("the value is %q", old.Value)
+	if m.ok(old.Load(m.Disk)); strings.TrimSpace(string(old.Bytes())) != "1" {
+		t.Errorf("the value is %q", old.Bytes())
 	}
 	m.collectPages(0)
 }

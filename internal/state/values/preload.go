@@ -27,7 +27,7 @@ func (d *Disk) Preload(kvs []*store.KeyValue) {
 	}
 	for i, value := range engine.GetMany(ids) {
 		if ids[i].Matches(value) && !d.damage.lost.Load().Has(ids[i]) {
-			kvs[i].Value = value
+			*kvs[i] = kvs[i].WithValue(value)
 		}
 	}
 }

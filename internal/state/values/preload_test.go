@@ -28,7 +28,7 @@ func TestPreload_TakesOnlyIntactValues(t *testing.T) {
 	m.Preload(kvs)
 	for i, kv := range kvs {
 		if kv.OnDisk() != (i > 0) {
-			t.Errorf("%s has the value %.10q", kv.Key, kv.Value)
+			t.Errorf("%s is on disk: %v", kv.Key, kv.OnDisk())
 		}
 	}
 }

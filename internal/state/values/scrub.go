@@ -215,7 +215,7 @@ func (m *Repairer) step() {
 func (m *Repairer) verify(x sample, found *store.Loss) bool {
 	_, err := m.d.read(x.id)
 	if err != nil {
-		x.memory = m.d.unpaged(x.memory)
+		x.memory = store.Unpaged(x.memory, m.d)
 	}
 	switch dm := &m.d.damage; {
 	case err != nil && err != errMismatch && err != ErrMissing:

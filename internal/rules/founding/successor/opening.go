@@ -20,7 +20,8 @@ func Unopened(s *store.Store) (unopened bool, opener string) {
 	if len(res.KVs) == 0 {
 		return s.Revision() == 1 && !s.Auth().Enabled, ""
 	}
-	return !late(&res.KVs[0]), string(res.KVs[0].Value)
+	name, _ := res.KVs[0].Value() // only a long one can be on disk, and that names no member
+	return !late(&res.KVs[0]), string(name)
 }
 
 // late reports whether a claim was applied after the store had been opened.
@@ -56,7 +57,7 @@ func Opening(self raft.NodeID, claimed *store.TxnResult, now Date) (commands [][
 		return nil
 	}
 	claim := &claims[0]
-	if string(claim.Value) != self.String() {
+	if name, _ := claim.Value(); string(name) != self.String() {
 		return nil
 	}
 	if !late(claim) {

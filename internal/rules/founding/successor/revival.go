@@ -25,7 +25,8 @@ func RevivalOf(s *store.Store) (r Revival) {
 	res, _ := s.Range(&store.Range{Key: []byte(revivalKey)}) // a read of the present does not fail
 	if len(res.KVs) > 0 {
 		r.Claimed = res.KVs[0].ModRevision
-		target, floor, _ := bytes.Cut(res.KVs[0].Value, []byte(" "))
+		text, _ := res.KVs[0].Value() // two numbers are too short to be on disk
+		target, floor, _ := bytes.Cut(text, []byte(" "))
 		r.Target, r.Floor = parseRevision(target), parseRevision(floor)
 	}
 	return r
