@@ -4,9 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"veche/host"
+	"veche/internal/consensus/capacity"
 	"veche/internal/state/store"
+	"veche/raft"
 )
 
 // The requests in this file must have passed their Check. A front end does that first, since it
@@ -143,9 +146,9 @@ func (s *Service) Txn(ctx context.Context, t *store.Txn) (*store.TxnResult, Head
 		return nil, Header{}, err
 	}
 	growth := s.growthOf(store.Command{Txn: t})
-	res, term, err := s.write(ctx, store.EncodeTxn(nil, t), growth)
+	res, term, err := s.writeTxn(ctx, t, growth)
 	if err == store.ErrTxnCost && !t.Large {
-		res, term, err = s.write(ctx, store.EncodeTxn(nil, withLarge(*t, true)), growth)
+		res, term, err = s.writeTxn(ctx, withLarge(*t, true), growth)
 	}
 	if errors.Is(err, host.ErrLevel) {
 		err = cmp.Or(withLarge(*t, false).Check(), store.ErrTxnCost)
@@ -154,6 +157,23 @@ func (s *Service) Txn(ctx context.Context, t *store.Txn) (*store.TxnResult, Head
 		return nil, Header{}, err
 	}
 	return &res.Txn, s.Header(res.Txn.Revision, term), nil
+}
+
+// writeTxn is write for a transaction. It refuses one whose cost every member would have to read from its history file.
+func (s *Service) writeTxn(ctx context.Context, t *store.Txn, growth capacity.Growth) (*store.Result, raft.Term, error) {
+	if t.Large && slices.ContainsFunc(RangesOf(t), (*store.Range).PicksByOldValue) {
+		var hold requestHold
+		err := s.readValues(ctx, &hold, false, s.reachOf(readsOf(t)), func(st *store.Store) error {
+			if err := st.Permit(&store.Command{Txn: t, Actor: actorOf(ctx)}); err != nil {
+				return err
+			}
+			return st.CheckSorts(t)
+		})
+		if hold.release(); err != nil {
+			return nil, 0, err
+		}
+	}
+	return s.write(ctx, store.EncodeTxn(nil, t), growth)
 }
 
 // Compact discards the history up to a revision.

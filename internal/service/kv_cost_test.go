@@ -163,3 +163,36 @@ func TestTxn_IsLargeOnlyIfItMustBe(t *testing.T) {
 		t.Errorf("a transaction that only reads the keys: %v", err)
 	}
 }
+
+// Goal: no transaction is proposed whose cost depends on the order of old values, and those that fit in any order
+// are. Method: 70 values of 1 MB among 1,000 small ones, of which a sort returns the first.
+func TestTxn_CostNeedsNoOldValues(t *testing.T) {
+	s, fake := newService(t)
+	large := slices.Repeat([]byte("z"), 1_000_000)
+	for i := range 1070 {
+		put := &store.Put{Key: fmt.Append(nil, "k", i), Value: []byte("a")}
+		if i < 70 {
+			put.Value = large
+		}
+		fake.apply(store.EncodePut(nil, put))
+	}
+	for _, c := range []struct {
+		name string
+		r    store.Range
+		want error
+	}{
+		{"60 of any values fit", store.Range{Limit: 60}, nil},
+		{"keys fit", store.Range{Limit: 1000, KeysOnly: true}, nil},
+		{"a count fits", store.Range{Limit: 1000, CountOnly: true}, nil},
+		{"only the small values fit", store.Range{Limit: 1000}, store.ErrTxnCost},
+	} {
+		n, q := &levelNode{fakeNode: fake, level: 4}, c.r
+		s.cfg.Node = n
+		q.Key, q.End, q.Revision = []byte("k"), []byte("l"), fake.machine.store.Revision()
+		q.SortTarget, q.SortOrder = store.SortByValue, store.SortAscend
+		_, _, err := s.Txn(t.Context(), &store.Txn{Then: []store.Op{{Range: &q}, {Put: &store.Put{Key: []byte("a")}}}})
+		if err != c.want || slices.Contains(n.proposed, 4) != (c.want == nil) {
+			t.Errorf("%s: %v after proposals of the levels %v", c.name, err, n.proposed)
+		}
+	}
+}

@@ -18,7 +18,25 @@ type laterSort struct {
 
 // sortsLater reports whether a range is one of a command, and sorts by values that may be Paged.
 func (s *Store) sortsLater(r *Range) bool {
-	return packing && s.applying && r.SortTarget == SortByValue && r.Revision > 0 && len(r.End) > 0 && s.Pages()
+	return packing && s.applying && r.sortsOldValues() && s.Pages()
+}
+
+func (r *Range) sortsOldValues() bool {
+	return r.SortTarget == SortByValue && r.Revision > 0 && len(r.End) > 0
+}
+
+// PicksByOldValue reports whether the values of the past decide which versions a range returns, and so what it costs.
+func (r *Range) PicksByOldValue() bool { return r.limited() && r.sortsOldValues() }
+
+// CheckSorts returns ErrTxnCost for a Large transaction that is within its cost only if the past sorts in its favour.
+// It must not be proposed, since each member would have to read its Pager to learn that.
+func (s *Store) CheckSorts(t *Txn) error {
+	cost := s.newTxnCost(t, noResult)
+	cost.foresees = true
+	if _, err := s.plan(t, cost); err == nil && cost.left < cost.unsorted {
+		return ErrTxnCost
+	}
+	return nil // any other error is the command's own
 }
 
 // readLater is resultRoom.read for a range that sortsLater.

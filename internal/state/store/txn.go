@@ -33,7 +33,7 @@ func (s *Store) applyTxn(t *Txn, room *resultRoom, size int) (TxnResult, error) 
 func (s *Store) runTxn(t *Txn, room *resultRoom, size int) (TxnResult, error) {
 	cost := s.newTxnCost(t, *room)
 	c, err := s.plan(t, cost)
-	if err == nil && cost.left < cost.unsorted { // only the order of old values tells whether it costs too much
+	if err == nil && cost.left < cost.unsorted { // CheckSorts has not seen this state, but all members must agree
 		cost = s.newTxnCost(t, *room)
 		cost.exact = true
 		c, err = s.plan(t, cost)
