@@ -32,9 +32,10 @@ func (t *tree) scanLoading(wanted, yield func(record) bool) {
 		return
 	}
 	c := shelfScan{h: &t.shelf, seen: make([]bool, len(t.shelf.pages))}
+	batch := max(scanBatchBytes, int(t.root.size/scanBatchesMax))
 	more := t.visit(t.root, nil, nil, &walk{bare: true, ahead: true, yield: func(r record) bool {
 		c.add(r, wanted(r))
-		return c.bytes < scanBatchBytes || c.flush(yield)
+		return c.bytes < batch || c.flush(yield)
 	}})
 	if more {
 		c.flush(yield)

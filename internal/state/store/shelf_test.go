@@ -35,6 +35,24 @@ func (f *farPages) PeekPage(number uint64, offset int, into []byte) {
 	f.peeks, f.got = f.peeks+1, f.got+copy(into, f.pages[number][offset:])
 }
 
+// Goal: the reads of a snapshot grow no faster than the history, beyond the size at which its batches begin to grow.
+func TestShelf_ReadsGrowWithTheHistory(t *testing.T) {
+	const versions, size = 12_000, 4000
+	far, r, peeks := new(farPages), rand.New(rand.NewPCG(1, 1)), []int{}
+	s := NewOnDisk(far, 1<<30)
+	for i := 1; i <= 3*versions; i++ {
+		s.Execute(&Command{Put: &Put{Key: fmt.Append(nil, r.IntN(500)), Value: make([]byte, size)}})
+		if i%versions == 0 {
+			far.peeks = 0
+			s.past.scanLoading(func(record) bool { return true }, func(record) bool { return true })
+			peeks = append(peeks, far.peeks)
+		}
+	}
+	if peeks[0] == 0 || 10*peeks[2] > 33*peeks[0] {
+		t.Errorf("the reads are %v", peeks)
+	}
+}
+
 // Goal: a snapshot reads the pages in few pieces and not again for each batch, and a watch stays within a few pages.
 // Both hold after the puts, and after a restore.
 func TestShelf_SuitsBothOrders(t *testing.T) {
