@@ -15,7 +15,7 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// besides awaits so many rings that stand side by side.
+// besides awaits so many rings that stand side by side. Only then does a scene begin to play.
 func (b *tab) besides(n int) {
 	b.t.Helper()
 	await(b.t, "the scenes stand side by side", shownMax*4, func() (bool, string) {
@@ -40,8 +40,8 @@ func (b *tab) ringHashes() (all map[string]string) {
 func TestMultiples_AreRunsAtOneMoment(t *testing.T) {
 	testenv.Parallel(t)
 	b, origin := openModel(t, "#s=even-sizes&l=en")
-	b.rest()
 	b.besides(4)
+	b.rest()
 	for _, at := range []float64{1500, 4800, 700} {
 		js[bool](b, `dispatchEvent(new CustomEvent("seek", {detail: {at: `+num(at)+`}})), veche.frame(), true`)
 		for id, hash := range b.ringHashes() {
@@ -111,8 +111,8 @@ func num(v float64) string { b, _ := json.Marshal(v); return string(b) }
 func TestMultiples_ByKeysAndClicks(t *testing.T) {
 	testenv.Parallel(t)
 	b, origin := openModel(t, "#s=even-sizes&l=en")
-	b.rest()
 	b.besides(4)
+	b.rest()
 	js[bool](b, `veche.run.seek(0), veche.frame(), true`)
 	press := func(keys string) {
 		t.Helper()
@@ -162,8 +162,8 @@ func TestMultiples_ByKeysAndClicks(t *testing.T) {
 func TestMultiples_FitEveryScreen(t *testing.T) {
 	testenv.Parallel(t)
 	b, origin := openModel(t, "#s=even-sizes&l=ru")
-	b.rest()
 	b.besides(4)
+	b.rest()
 	dir := artifacts(t)
 	js[bool](b, `veche.run.seek(3900), veche.frame(), true`)
 	for _, size := range []struct {
