@@ -160,12 +160,14 @@ func (s *Service) Txn(ctx context.Context, t *store.Txn) (*store.TxnResult, Head
 }
 
 // writeTxn is write for a transaction. It refuses one whose cost every member would have to read from its history file.
-func (s *Service) writeTxn(ctx context.Context, t *store.Txn, growth capacity.Growth) (*store.Result, raft.Term, error) {
+func (s *Service) writeTxn(
+	ctx context.Context, t *store.Txn, growth capacity.Growth,
+) (*store.Result, raft.Term, error) {
 	if t.Large && slices.ContainsFunc(RangesOf(t), (*store.Range).PicksByOldValue) {
 		var hold requestHold
 		err := s.readValues(ctx, &hold, false, s.reachOf(readsOf(t)), func(st *store.Store) error {
-			if err := st.Permit(&store.Command{Txn: t, Actor: actorOf(ctx)}); err != nil {
-				return err
+			if denied := st.Permit(&store.Command{Txn: t, Actor: actorOf(ctx)}); denied != nil {
+				return denied // the cost would tell the size of others' keys
 			}
 			return st.CheckSorts(t)
 		})

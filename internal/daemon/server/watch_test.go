@@ -537,7 +537,8 @@ func TestWatch_AtAnyPace(t *testing.T) {
 							prev = p.ModRevision
 						}
 						want = append(want, fmt.Sprint(kind, showKV(&mvccpb.KeyValue{
-							Key: kv.Key, Value: kv.Bytes(), CreateRevision: int64(kv.CreateRevision), ModRevision: int64(kv.ModRevision), Version: kv.Version,
+							Key: kv.Key, Value: kv.Bytes(), CreateRevision: int64(kv.CreateRevision),
+							ModRevision: int64(kv.ModRevision), Version: kv.Version,
 						}), len(kv.Bytes()), prev))
 						return true
 					})

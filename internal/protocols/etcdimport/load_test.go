@@ -99,7 +99,8 @@ func restore(t *testing.T, path string) (*store.Store, error) {
 }
 
 func version(kv *store.KeyValue) string {
-	return fmt.Sprintf("%s=%.20s c%d m%d v%d l%d", kv.Key, kv.Bytes(), kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease)
+	return fmt.Sprintf("%s=%.20s c%d m%d v%d l%d",
+		kv.Key, kv.Bytes(), kv.CreateRevision, kv.ModRevision, kv.Version, kv.Lease)
 }
 
 // describe returns the revisions of a store, its keys at the oldest, its changes and its leases.

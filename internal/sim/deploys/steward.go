@@ -204,7 +204,9 @@ func (m *member) show(s *steward) {
 	}
 	var queue []election.Candidate
 	for kv := range m.store.LeaseKeys {
-		queue = append(queue, election.Candidate{Key: string(kv.Key), Value: string(kv.Bytes()), Token: int64(kv.CreateRevision), Lease: int64(kv.Lease)})
+		queue = append(queue, election.Candidate{
+			Key: string(kv.Key), Value: string(kv.Bytes()), Token: int64(kv.CreateRevision), Lease: int64(kv.Lease),
+		})
 	}
 	slices.SortFunc(queue, func(a, b election.Candidate) int { return cmp.Compare(a.Token, b.Token) })
 	m.c.w.carry(m.c, s.c, func() {

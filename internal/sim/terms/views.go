@@ -18,7 +18,10 @@ func viewOf(s *store.Store) view {
 	v := view{int64(s.Revision()), map[string][]election.Candidate{}}
 	for kv := range s.LeaseKeys {
 		if name, ok := election.NameOf(string(kv.Key), int64(kv.Lease)); ok {
-			c := election.Candidate{Key: string(kv.Key), Value: string(kv.Bytes()), Token: int64(kv.CreateRevision), Lease: int64(kv.Lease), Version: int64(kv.Version)}
+			c := election.Candidate{
+				Key: string(kv.Key), Value: string(kv.Bytes()), Token: int64(kv.CreateRevision),
+				Lease: int64(kv.Lease), Version: int64(kv.Version),
+			}
 			v.queues[name] = append(v.queues[name], c)
 		}
 	}

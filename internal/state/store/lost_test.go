@@ -139,7 +139,8 @@ func TestOrderNotes_RepeatEachResult(t *testing.T) {
 func TestLoss_LastsAsLongAsTheVersion(t *testing.T) {
 	r := newLossRig(t)
 	plain, id := r.memory.Snapshot(), r.idOf("b")
-	_ = r.both(EncodeLoss(nil, &Loss{IDs: []ValueID{id, (&KeyValue{Key: []byte("b"), value: []byte(longestSmall + "other"), ModRevision: 3}).id()}}))
+	other := KeyValue{Key: []byte("b"), value: []byte(longestSmall + "other"), ModRevision: 3}
+	_ = r.both(EncodeLoss(nil, &Loss{IDs: []ValueID{id, other.id()}}))
 	delete(r.values.all, string(id))
 	_ = r.both(EncodeDeleteRange(nil, &DeleteRange{Key: []byte("b")}))
 	var checkpoint bytes.Buffer

@@ -84,7 +84,8 @@ func TestApply_HoldsFewValues(t *testing.T) {
 		}
 		versions := slices.Collect(wanted.Versions)
 		for i, kv := range slices.Collect(res.Versions) {
-			if kv, err := got.Loaded(kv); err != nil || kv.ModRevision != versions[i].ModRevision || !bytes.Equal(kv.value, value) {
+			if kv, err := got.Loaded(kv); err != nil || kv.ModRevision != versions[i].ModRevision ||
+				!bytes.Equal(kv.value, value) {
 				t.Fatalf("%s: version %d of the result is wrong: %v", name, i, err)
 			}
 		}

@@ -12,7 +12,8 @@ import (
 // the compacted revision, as Shed does.
 func valuesInMemory(s *Store) (n int) {
 	count := func(kv *KeyValue) bool {
-		if now := s.newest(kv.Key); len(kv.value) > SmallValueMax && now != nil && now.ModRevision == kv.ModRevision && kv.ModRevision != s.compacted {
+		if now := s.newest(kv.Key); len(kv.value) > SmallValueMax && now != nil &&
+			now.ModRevision == kv.ModRevision && kv.ModRevision != s.compacted {
 			n++
 		}
 		return true
