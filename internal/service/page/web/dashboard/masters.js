@@ -58,7 +58,7 @@ export function showMasters(look, led, outages) {
   };
   const date = (/** @type {number|undefined} */ ms) => (ms ? dated(new Date(ms)) : "");
   for (const q of all) {
-    const master = q.lease ? (q.value ?? "") : t("live.leases.vacant"),
+    const master = queues.includes(q) ? (q.value ?? "") : t("live.leases.vacant"),
       holder = [q.name, master, date(q.since_ms), q.token ?? "", q.lease];
     add(led && q.master ? "rules" : "", [...holder, q.waiting, successors(q)]);
     const why = q.ended && date(q.ended.at_ms) + " " + cause(q.ended, outages);

@@ -39,7 +39,7 @@ export function electionsOf(events) {
     if (!all.has(e.term) && (leader === e.node || e.term > (terms.get(e.node) ?? Infinity))) {
       const began = [...missing.values()].find((x) => x.node === leader || !apart.has(x.node)),
         vague = !!began && (began.repeat || !terms.has(began.node)),
-        reason = vague || began?.reason === "pre_votes" ? "" : (began?.reason ?? ""),
+        reason = began?.repeat || began?.reason === "pre_votes" ? "" : (began?.reason ?? ""),
         took = e.at - (began ?? e).at;
       all.set(e.term, {
         at: e.at,
