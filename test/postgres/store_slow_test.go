@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -191,10 +192,16 @@ func TestStore_ResignsAfterADroppedConnection(t *testing.T) {
 }
 
 // Goal: a standby gives up a connection that was silently dropped after 6 s, and not after two fifths of its TTL.
+// Method: the link drops it at a transaction, since the standby does not log that a LISTEN has failed.
 func TestStore_StandbyLeavesADroppedConnection(t *testing.T) {
 	g := newStoreTeam(t)
 	master, links := g.startPair()
-	links[1].Drop()
+	drop := sync.OnceFunc(links[1].Drop)
+	links[1].Tap(func(query string) {
+		if strings.Contains(query, "set transaction") {
+			drop()
+		}
+	})
 	g.signalAll(master.member, syscall.SIGTERM)
 	_, rest, _ := strings.Cut(g.masterAfter(master).member.MustLog("the store fails"), " for=")
 	if waited, err := time.ParseDuration(strings.Fields(rest)[0]); err != nil || waited >= 16*time.Second {
