@@ -10,7 +10,7 @@ import (
 // capacity. A field of KeyValue would cost every version 16 bytes, even in a store without Values. Only this file
 // knows the layouts.
 
-// A form says what the value of a version is. That of a stub is its capacity.
+// A form identifies the layout of KeyValue.value. For a stub, the form equals the capacity of the slice.
 type form int
 
 const (
