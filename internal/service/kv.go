@@ -164,18 +164,30 @@ func (s *Service) writeTxn(
 	ctx context.Context, t *store.Txn, growth capacity.Growth,
 ) (*store.Result, raft.Term, error) {
 	if t.Large && slices.ContainsFunc(RangesOf(t), (*store.Range).PicksByOldValue) {
-		var hold requestHold
-		err := s.readValues(ctx, &hold, false, s.reachOf(readsOf(t)), func(st *store.Store) error {
-			if denied := st.Permit(&store.Command{Txn: t, Actor: actorOf(ctx)}); denied != nil {
-				return denied // the cost would tell the size of others' keys
-			}
-			return st.CheckSorts(t)
-		})
-		if hold.release(); err != nil {
+		if err := s.checkSorts(ctx, t); err != nil {
 			return nil, 0, err
 		}
 	}
 	return s.write(ctx, store.EncodeTxn(nil, t), growth)
+}
+
+// checkSorts is Store.CheckSorts as a linearizable read, which may compare and sort values from disk.
+func (s *Service) checkSorts(ctx context.Context, t *store.Txn) error {
+	inTurn := s.disk.InUse()
+	if inTurn {
+		if err := s.awaitTurn(ctx, false, sortTurns); err != nil {
+			return err
+		}
+		defer s.valueTurns.Release(sortTurns)
+	}
+	var hold requestHold
+	defer hold.release()
+	return s.readValues(ctx, &hold, inTurn, s.reachOf(readsOf(t)), func(st *store.Store) error {
+		if denied := st.Permit(&store.Command{Txn: t, Actor: actorOf(ctx)}); denied != nil {
+			return denied // the cost would tell the size of others' keys
+		}
+		return st.CheckSorts(t)
+	})
 }
 
 // Compact discards the history up to a revision.

@@ -40,13 +40,17 @@ func (n *fakeNode) putTrusted(key string, lease store.Lease) {
 // enabled, and a context of hers. The lease 1 has a key of that range.
 func newServiceWithAnn(t *testing.T) (*Service, *fakeNode, context.Context) {
 	s, n := newService(t)
+	return s, n, n.addAnn(t, s)
+}
+
+func (n *fakeNode) addAnn(t *testing.T, s *Service) context.Context {
 	n.apply(store.EncodeLeaseGrant(nil, &store.LeaseGrant{ID: 1, TTL: 100}))
 	n.putTrusted("a/1", 1)
 	n.changeAuth(t,
 		store.AuthChange{Verb: store.AuthAddUser, User: store.Root}, store.AuthChange{Verb: store.AuthGrantRole, User: store.Root, Role: store.Root},
 		store.AuthChange{Verb: store.AuthAddRole, Role: "app"}, store.AuthChange{Verb: store.AuthAddUser, User: "ann"}, grantAnn,
 		store.AuthChange{Verb: store.AuthGrantPermission, Role: "app", Permission: store.Permission{Access: store.AccessReadWrite, Key: annsRange.Key, End: annsRange.End}})
-	return s, n, WithActor(t.Context(), store.Actor{User: "ann", Issued: s.Auth().Revision})
+	return WithActor(t.Context(), store.Actor{User: "ann", Issued: s.Auth().Revision})
 }
 
 // once returns a wait of a fakeNode that makes changes the first time, as if this member had been behind.

@@ -2,8 +2,10 @@ package service
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -82,4 +84,48 @@ func TestMachine_ShrinksOnlyByCompaction(t *testing.T) {
 	if !store.MakesRoom(tick) || m.Shrinks(tick) || !m.Shrinks(store.EncodeCompact(nil, &store.Compact{Revision: 1})) {
 		t.Error("a failed snapshot is tried again after a tick, or not after a compaction")
 	}
+}
+
+// refusingNode refuses every proposal, so that a request ends with what it does before that.
+type refusingNode struct{ *fakeNode }
+
+var errProposed = errors.New("proposed")
+
+func (refusingNode) Propose(context.Context, []byte) (host.Result, error) {
+	return host.Result{}, errProposed
+}
+
+// Goal: transactions take turns at the disk while their cost is checked, and it is checked only for a user who may
+// run them. Method: each compares one value on disk, which takes a millisecond of virtual time.
+func TestTxn_ChecksItsCostInTurn(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const clients = 20
+		s, n := newService(t)
+		KeepOnDisk(n.machine, values.New(new(slowEngine), 0, func(err error) { t.Error(err) }))
+		s.disk, s.cfg.Node = n.machine.disk, refusingNode{n}
+		key, value := []byte("b"), make([]byte, 300)
+		n.apply(store.EncodePut(nil, &store.Put{Key: key, Value: value}))
+		ann := n.addAnn(t, s)
+		n.changeAuth(t, enableAuth)
+		sorted := &store.Range{Key: key, End: []byte("c"), Revision: 1, Limit: 1, SortTarget: store.SortByValue}
+		txn := &store.Txn{
+			Compares: []store.Compare{{Key: key, Target: store.CompareValue, Value: value}},
+			Then:     []store.Op{{Range: sorted}, {Put: &store.Put{Key: key}}}, Large: true,
+		}
+		began := time.Now()
+		if _, _, err := s.Txn(ann, txn); err != store.ErrPermissionDenied || time.Since(began) != 0 {
+			t.Errorf("without rights: %v after %v at the disk", err, time.Since(began))
+		}
+		var running sync.WaitGroup
+		for range clients {
+			running.Go(func() {
+				if _, _, err := s.Txn(t.Context(), txn); err != errProposed {
+					t.Errorf("with rights: %v", err)
+				}
+			})
+		}
+		if running.Wait(); time.Since(began) < clients*time.Millisecond {
+			t.Errorf("%d transactions took %v at the disk", clients, time.Since(began))
+		}
+	})
 }
