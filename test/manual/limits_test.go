@@ -179,8 +179,8 @@ func namedLimits(t *testing.T) []namedLimit {
 			declared(t, "internal/service/auth", "loginsMax")), setting: "`--bcrypt-cost`"},
 		{limit: listen.LimitTxnOps, value: fmt.Sprintf("%d in each list, at most %d", store.TxnOpsMax, store.LargeTxnOpsMax), setting: "`--max-txn-ops`"},
 		{limit: listen.LimitTxnCost, value: fmt.Sprintf("the size of the store and %s, of what is returned, "+
-			"compared or sorted by value; in a transaction that writes, such a sort of an old revision counts as if it "+
-			"returned the largest values", size(store.TxnCostMax))},
+			"compared or sorted by value; in a transaction that writes in any branch, such a sort at a given revision "+
+			"counts as if it returned the largest values", size(store.TxnCostMax))},
 		{limit: listen.LimitLeaseTTL, value: fmt.Sprintf("%d s", store.LeaseTTLMax)},
 		{limit: listen.LimitQuota, value: "none; " + size(server.DefaultQuota) + " in etcd mode",
 			setting: "`--quota-backend-bytes`"},
