@@ -85,13 +85,35 @@ func TestDashboard_DatesAnElection(t *testing.T) {
 		led + `[3600, 2, "leader_gone", {reason: "connections_closed"}]`:      "60.0 min after n2 began .*: the leader’s",
 		`[240, 2, "became_pre_candidate", {reason: "timeout", repeat: true}]`: "at least 4.0 min after n2 began [^:]*$",
 		led + `[300, 1, "peer_lost", {peer: {id: "a2"}}], [300, 2, "became_pre_candidate"],
-			[9, 3, "started"]`: ", 300 ms after n3 began",
-		led + `[3999, 2, "leader_gone", {term: 3}], [2, 2, "leader_gone"]`: ", 2.0 s after n2 began",
+			[9, 3, "started"], [8, 3, "leader_known", {peer: {id: "a1"}}]`: ", 300 ms after n3 began",
+		// A restart hides the start of the outage, unless the page has seen that.
+		`[19, 2, "started"], [18, 2, "became_pre_candidate"]`:                               "at least 18 s after n2 began",
+		led + `[65, 2, "leader_gone"], [19, 2, "started"], [18, 2, "became_pre_candidate"]`: ", 65 s after n2 began",
+		// A member that was down learns of an election late.
+		`[40, 2, "started", {term: 3}], [39, 2, "leader_known", {peer: {id: "a1"}}]`: `n1 became .* term 4 by this time`,
+		led + `[3999, 2, "leader_gone", {term: 3}], [2, 2, "leader_gone"]`:           ", 2.0 s after n2 began",
 	} {
 		line := js[string](b, fmt.Sprintf(`JSON.stringify({events: [%s, %s].map(([age, node, kind, more], k) => ({id: "e" + k,
 			at: new Date(Date.parse(JSON.parse(%q).frame.at) - 1000 * age), node: {id: "a" + node}, kind, term: 4, ...more}))})`,
 			events, won, strings.Split(frames, "\n")[1]))
 		b.load(frames + line + "\n")
 		b.mustSay("#elections", want)
+	}
+}
+
+// Goal: Figure 5 does not count an outage to the term before it if its own leader has died unseen.
+// Method: one row has led in term 5, and the other has then followed in term 6. A third wakes up in an older term.
+func TestDashboard_EndsATermAtTheNext(t *testing.T) {
+	testenv.Parallel(t)
+	url, _ := stagedPage(t)
+	b := open(t)
+	b.visit(url + "/")
+	got := js[string](b, `import(location.origin + "/web/shared/history.js").then(({ ages }) => ages({gaps: [], rows: [
+		[[0, 10, "leader", 5]], [[0, 11, "follower", 5], [11, 75, "follower", 6], [75, 99, "leader", 8]],
+		[[80, 99, "follower", 7]],
+	].map(all => ({stretches: all.map(([from, to, as, term]) => ({from, to, as, term}))}))})
+		.map(a => a.term + " from " + a.from + " to " + a.to).join(", "))`)
+	if want := "5 from 0 to 11, 6 from 11 to 75, 8 from 75 to Infinity"; got != want {
+		t.Errorf("the terms are %s, want %s", got, want)
 	}
 }

@@ -413,9 +413,9 @@ function elections(all) {
           "p",
           {},
           el("b", {}, t("live.election", { name: page.reel.name(e.node), term: e.term })),
-          e.votes ? " " + t("live.election.votes", { votes: e.votes }) + (e.began ? "," : "") : "",
+          " " + (e.votes ? t("live.election.votes", { votes: e.votes }) : t("live.election.by")),
           e.began
-            ? " " +
+            ? ", " +
                 t(e.vague ? "live.election.least" : "live.election.how", {
                   took: duration(e.took),
                   name: page.reel.name(e.began.node),

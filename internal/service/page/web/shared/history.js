@@ -178,6 +178,14 @@ export function ages(h) {
         age.lost = Math.max(age.lost, x.to);
       }
     }
+  // A real server may die before its events are read. Then only its followers show the term.
+  const seen = h.gaps ? h.rows.flatMap((r) => r.stretches).sort((a, b) => a.from - b.from) : [];
+  let newest = seen[0]?.term ?? 0;
+  for (const { term, from } of seen) {
+    if (term > newest && !all.has(term))
+      all.set(term, { term, from, stood: from, won: from, lost: from, to: Infinity });
+    newest = Math.max(newest, term);
+  }
   const list = [...all.values()].sort((a, b) => a.term - b.term);
   list.forEach((a, i) => (a.to = list[i + 1]?.from ?? Infinity));
   return list.filter((a) => a.to > a.from);
