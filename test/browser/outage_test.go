@@ -4,6 +4,7 @@ package browser
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -87,10 +88,11 @@ func TestDashboard_DatesAnElection(t *testing.T) {
 		led + `[300, 1, "peer_lost", {peer: {id: "a2"}}], [300, 2, "became_pre_candidate"],
 			[9, 3, "started"], [8, 3, "leader_known", {peer: {id: "a1"}}]`: ", 300 ms after n3 began",
 		// A restart hides the start of the outage, unless the page has seen that.
-		`[19, 2, "started"], [18, 2, "became_pre_candidate"]`:                               "at least 18 s after n2 began",
-		led + `[65, 2, "leader_gone"], [19, 2, "started"], [18, 2, "became_pre_candidate"]`: ", 65 s after n2 began",
+		`[19, 2, "started"], [18, 2, "became_pre_candidate"]`: "at least 18 s after n2 began",
+		led + `[65, 2, "leader_gone"], [19, 2, "started"],
+			[18, 2, "became_pre_candidate"]`: ", 65 s after n2 began",
 		// A member that was down learns of an election late.
-		`[40, 2, "started", {term: 3}], [39, 2, "leader_known", {peer: {id: "a1"}}]`: `n1 became .* term 4 by this time`,
+		`[40, 2, "started", {term: 3}], [39, 2, "leader_known", {peer: {id: "a1"}}]`: "n1 became .* term 4 no later than",
 		led + `[3999, 2, "leader_gone", {term: 3}], [2, 2, "leader_gone"]`:           ", 2.0 s after n2 began",
 	} {
 		line := js[string](b, fmt.Sprintf(`JSON.stringify({events: [%s, %s].map(([age, node, kind, more], k) => ({id: "e" + k,
@@ -115,5 +117,44 @@ func TestDashboard_EndsATermAtTheNext(t *testing.T) {
 		.map(a => a.term + " from " + a.from + " to " + a.to).join(", "))`)
 	if want := "5 from 0 to 11, 6 from 11 to 75, 8 from 75 to Infinity"; got != want {
 		t.Errorf("the terms are %s, want %s", got, want)
+	}
+}
+
+// Goal: Figure 5 keeps what it has seen of a dead server, although the page's own server has forgotten it by a restart.
+// Method: a leads for 10 s, is then in frames without a look, and starts again.
+func TestDashboard_KeepsThePastOfADeadServer(t *testing.T) {
+	testenv.Parallel(t)
+	url, _ := stagedPage(t)
+	b := open(t)
+	b.visit(url + "/")
+	led := js[float64](b, `import(location.origin + "/web/shared/recording.js").then(({ Reel }) => {
+		const reel = new Reel(), at = (s) => new Date(Date.parse("2026-01-01T00:00:00Z") + 1000 * s).toISOString();
+		const look = { log: [], heard: [], status: { role: "leader", term: 3, members: [], leader: { name: "a" } } };
+		for (let s = 0; s < 20; s++)
+			reel.add({ at: at(s), members: [{ id: "a", ...(s <= 10 ? { age_ms: 0, look } : { age_ms: -1 }) }] });
+		reel.tell([{ id: "d", at: at(0), kind: "became_leader", node: { id: "a" }, term: 3 }]);
+		reel.tell([{ id: "e", at: at(19), kind: "started", node: { id: "a" }, term: 3 }]);
+		return reel.history.rows[0].stretches.reduce((n, x) => n + (x.as === "leader" ? x.to - x.from : 0), 0);
+	})`)
+	if led != 10_000 {
+		t.Errorf("a has led for %v ms", led)
+	}
+}
+
+// Goal: each tick of Figure 5 stands at the beginning of the second that it names.
+func TestDashboard_TicksAtWholeSeconds(t *testing.T) {
+	testenv.Parallel(t)
+	url, _ := stagedPage(t)
+	b := open(t)
+	b.visit(url + "/")
+	b.awaitHealth("good")
+	exact := js[[]bool](b, `(() => {
+		const f = document.getElementById("figure5"), clock = f.clock, exact = [];
+		f.clock = (at) => (exact.push(clock(at) !== clock(at - 1)), clock(at));
+		f.drawTicks(f.plan(3));
+		return exact;
+	})()`)
+	if len(exact) == 0 || slices.Contains(exact, false) {
+		t.Errorf("which ticks are exact: %v", exact)
 	}
 }

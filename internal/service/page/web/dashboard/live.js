@@ -111,6 +111,7 @@ function show() {
     history: h,
     now: at,
     span: { from, to },
+    zero: reel.zero,
     state: s,
     selected: page.selected,
   });

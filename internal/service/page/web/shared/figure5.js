@@ -102,6 +102,8 @@ export class Figure5 extends Drawing {
     this.unit = 16;
     /** How a moment is written, if not in seconds. @type {((ms: number) => string)|null} */
     this.clock = null;
+    /** What that clock shows at the moment 0, in ms. Ticks stand at its round times. */
+    this.zero = 0;
     /** What is shown until somebody zooms, on a page that scrolls. @type {{from: number, to: number}|null} */
     this.span_ = null;
     this.at_ = -1;
@@ -253,9 +255,10 @@ export class Figure5 extends Drawing {
       least = (this.reach * this.unit * 5) / room,
       tens = 10 ** Math.floor(Math.log10(least));
     const step = [1, 2, 5, 10].map((m) => m * tens).find((s) => s >= least) ?? tens * 10;
+    const first = Math.ceil((this.zero + this.from) / step) * step - this.zero;
     this.ticks.begin();
-    for (let at = Math.ceil(this.from / step) * step; at <= this.from + this.reach; at += step) {
-      const tick = this.ticks.get(Math.round(at / step) + "/" + step),
+    for (let at = first; at <= this.from + this.reach; at += step) {
+      const tick = this.ticks.get(Math.round((this.zero + at) / step) + "/" + step),
         x = r1(this.x(at));
       set(tick.line, { x1: x, x2: x, y1: p.head, y2: p.bottom });
       write(tick.text, this.told(at, step));

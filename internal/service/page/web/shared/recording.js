@@ -144,8 +144,9 @@ export class Reel {
 
   /** Returns the last sign of life of a server before a moment. @param {number} id @param {number} at */
   lastSign(id, at) {
-    const f = this.frames.findLast((f) => f.at <= at),
-      m = f?.members.find((m) => m.look && this.id(m.id) === id),
+    const seen = (/** @type {Frame} */ f) => f.members.find((m) => m.look && this.id(m.id) === id),
+      f = this.frames.findLast((f) => f.at <= at && seen(f)),
+      m = f && seen(f),
       event = this.events.findLast((e) => e.node === id && e.at <= at);
     return Math.max(f && m ? f.at - m.age_ms : 0, event?.at ?? 0);
   }
