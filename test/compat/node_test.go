@@ -57,6 +57,28 @@ func TestDiskMachine_ContinuesOrIsRebuilt(t *testing.T) {
 	}
 }
 
+// A DiskStateMachine whose directory has a snapshot gets only what it lacks: the snapshot if it is behind that, and
+// the later commands.
+func TestDiskMachine_CatchesUpFromASnapshot(t *testing.T) {
+	for _, r := range releases.Since("54ad2801") {
+		for file, changes := range map[string]int{"busy": 0, "busy-late": 4, "busy-early": 1 + 10, "empty": 1 + 10} {
+			t.Run(r.Commit+"/"+file, func(t *testing.T) {
+				takeTurn(t)
+				top, files := t.TempDir(), fixture(t, r.Commit+"/library")
+				check(t, os.CopyFS(top, files))
+				m, err := ledger.Open(filepath.Join(top, file+".json"))
+				check(t, err)
+				if got := openNode(t, filepath.Join(top, "busy"), m, &m.Text, ""); got != text(t, files, "busy.txt") {
+					t.Errorf("the machine has another text, of %d bytes", len(got))
+				}
+				if m.Changes != changes {
+					t.Errorf("the machine was changed %d times, want %d", m.Changes, changes)
+				}
+			})
+		}
+	}
+}
+
 // openNode runs a cluster of one, restores a backup unless that is empty, and returns the machine's text.
 func openNode(t *testing.T, dir string, m veche.StateMachine, text *string, backup string) (got string) {
 	n, err := veche.Open(dir, "a", map[string]string{"a": "127.0.0.1:22401"}, m,

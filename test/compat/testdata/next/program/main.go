@@ -9,6 +9,7 @@ import (
 	"log"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"time"
 
 	"veche"
@@ -40,6 +41,40 @@ func main() {
 		check(err)
 		write("disk", d, &d.Text)
 	}
+	writeBusy()
+}
+
+// writeBusy leaves the directory of a machine on disk, with a snapshot and commands after it. Beside it are the
+// machine's data at the end, and two copies that lag: one behind the snapshot, and one between that and the end.
+func writeBusy() {
+	m, err := ledger.Open("busy.json")
+	check(err)
+	n, err := veche.Open("busy", "a", map[string]string{"a": "127.0.0.1:22401"}, m,
+		veche.Config{Found: true, MaxLogBytes: 8 << 20})
+	check(err)
+	add := func(commands, padding int) {
+		for k := range commands {
+			_, err := n.Propose(ctx, fmt.Appendf(nil, "%*s line %d\n", padding, "", k))
+			check(err)
+		}
+	}
+	keep := func(name string) {
+		check(n.Read(ctx, func() {
+			b, err := os.ReadFile("busy.json")
+			check(err, os.WriteFile(name, b, 0o600))
+		}))
+	}
+	add(3, 0)
+	keep("busy-early.json")
+	add(9, 500_000)
+	for found := []string(nil); len(found) == 0; time.Sleep(10 * time.Millisecond) {
+		found, err = filepath.Glob("busy/*.snap")
+		check(err)
+	}
+	add(3, 0)
+	keep("busy-late.json")
+	add(4, 0)
+	check(n.Close(ctx), os.WriteFile("busy.txt", []byte(m.Text), 0o600))
 }
 
 // write opens a cluster of one in dir, adds commands, and leaves a backup and the text beside it.
