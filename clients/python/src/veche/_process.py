@@ -23,7 +23,6 @@ _FEATURES = {
     "VECHE_BIND": "1",
     "VECHE_YIELD": "1",
     "VECHE_LASTING": "1",
-    "VECHE_LOCKS": "1",
     "VECHE_LOG": "lines",
 }
 
