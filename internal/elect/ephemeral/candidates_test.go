@@ -174,9 +174,8 @@ func TestCandidates_KeepToTheirToken(t *testing.T) {
 	})
 }
 
-// Goal: a candidate founds no cluster while an ephemeral list of e475cb19 serves and asks it.
-// Method: the test sends what a member of such a list does.
-func TestCandidates_WaitOutAnEphemeralList(t *testing.T) {
+// Goal: a candidate refuses a request without a sender, and one from another scope.
+func TestCandidates_RefuseOtherRequests(t *testing.T) {
 	withWitness(t, 0, func(w *workload, _ []*testbed.Member) {
 		m := w.start(w.create(testbed.Pod{Unlabelled: true}))
 		client := &http.Client{Transport: &http.Transport{DialContext: ephemeral.Dialer(w.Keys), DisableKeepAlives: true}}
@@ -191,11 +190,6 @@ func TestCandidates_WaitOutAnEphemeralList(t *testing.T) {
 			}
 		}
 		tell(`{"Card": {}}`, http.StatusBadRequest)
-		for range 20 {
-			tell(`{"Scope": "a list", "Card": {"Badge": 7, "Live": true, "Name": "old"}}`, http.StatusConflict)
-			w.foundsNothing(time.Second)
-		}
-		m.MustLog("the member old", "dials this candidate")
-		w.electsWithin(m, 11*time.Second, 20*time.Second)
+		tell(`{"Scope": "another", "Card": {"Badge": 7}}`, http.StatusConflict)
 	})
 }

@@ -42,11 +42,7 @@ func (n *Node) askDialer(conn net.Conn) {
 		return transport.DialRequests(ctx, n.keys, raft.ClusterID{}, 0, addr)
 	})
 	if r, err := view.FetchReport(ctx, api.AtPeerPort(hello.Addr)); err == nil && r.Witness == nil {
-		n.noteForeigner(r.Name, hello.Addr, r.Leader.ID != 0)
+		o := witness.Foreigner{Name: cli.Printable(r.Name), Addr: cli.Printable(hello.Addr), Led: r.Leader.ID != 0}
+		n.step(func(now diskless.Time) { n.rules.Dialed(now, o) })
 	}
-}
-
-func (n *Node) noteForeigner(name, addr string, led bool) {
-	o := witness.Foreigner{Name: cli.Printable(name), Addr: cli.Printable(addr), Led: led}
-	n.step(func(now diskless.Time) { n.rules.Dialed(now, o) })
 }

@@ -164,9 +164,6 @@ func (n *Node) serveStatuses(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	if !n.accepts(q.Scope) {
-		if c := &q.Status; c.Pod == nil && c.Live { // of e475cb19, with an ephemeral list or DNS
-			n.noteForeigner(c.Name, c.Addr, true)
-		}
 		http.Error(w, n.scope(), http.StatusConflict)
 		return
 	}
