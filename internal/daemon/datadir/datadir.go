@@ -45,8 +45,8 @@ func CloseToOthers(dir string, log *slog.Logger) {
 	}
 }
 
-// Check refuses what is no directory, and one that a recovery has left half way. A
-// missing one is made for the owner alone.
+// Check refuses a file, a directory of etcd or ZooKeeper, and one that a server or a recovery has left half way.
+// It accepts a missing directory, and changes nothing.
 func Check(dir string) error {
 	info, err := os.Stat(dir)
 	switch {

@@ -58,8 +58,15 @@ func (n *node) followList(ctx context.Context) {
 	}
 }
 
-// notePlan makes a plan the latest. It keeps the Strangers only once they have lasted, so that a hasty move goes on.
-// A member that has had a vote has only been left behind by later lists.
+// notePlan stores a plan as the latest one.
+//
+// A plan has Strangers if this member's list names none of the cluster's voters. That can mean that a wrong address
+// has merged two environments, so the member then warns and is not ready. But two harmless cases look the same, and
+// in those notePlan removes the Strangers from the plan:
+//
+//   - It has been so for less than mergedAfter. A move to new machines may have skipped the list of both sets, and its
+//     deploy must be able to go on.
+//   - This member has been a voter since its start. So the cluster is its own, and its list is only out of date.
 func (m *member) notePlan(p *voterlist.Plan) {
 	m.listed.mu.Lock()
 	defer m.listed.mu.Unlock()
