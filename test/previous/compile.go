@@ -21,13 +21,16 @@ type test struct {
 
 var testFunc = regexp.MustCompile(`(?m)^func (Test\w+)\(\w+ \*testing\.T\)`)
 
-// compile compiles the tests of a package in a tree, and returns those that belong to the suite.
-func (s suite) compile(ctx context.Context, tree, pkg string) (tests []test, _ error) {
+// compile writes the program of a test, which all tests of its package share.
+func (s suite) compile(ctx context.Context, t test) error {
+	_, err := goIn(ctx, t.dir, "test", "-c", "-vet=off", "-tags="+s.tags, "-o", t.program)
+	return err
+}
+
+// tests returns those tests of a package in a tree that belong to the suite.
+func (s suite) tests(ctx context.Context, tree, pkg string) (tests []test, _ error) {
 	dir := filepath.Join(tree, pkg)
 	program := filepath.Join(dir, filepath.Base(pkg)+".test")
-	if _, err := goIn(ctx, dir, "test", "-c", "-vet=off", "-tags="+s.tags, "-o", program); err != nil {
-		return nil, err
-	}
 	files, err := s.files(ctx, dir)
 	if err != nil {
 		return nil, err

@@ -8,6 +8,9 @@
 // keep the release's packages for Erlang, Python and Go, its manual and its test bed. Each test runs in a process of
 // its own, so one that hangs or panics hides no other. The output of a test that fails is kept in bin/previous.
 //
+// It leaves out a test that today's suite has unchanged, as package testsource judges that, unless RUN names it. The
+// suite packages always runs whole.
+//
 // It must never edit a test of the release, or repeat one.
 //
 // Start reading with suites.go, which also says what is left out.

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"veche/test/internal/releases"
+	"veche/test/internal/testsource"
 )
 
 // These paths begin at the top of the tree. The checkout lies within that, since some tests need git.
@@ -31,6 +32,8 @@ type check struct {
 	only    *regexp.Regexp
 	limit   time.Duration
 	listed  []correction
+
+	released, today *testsource.Tree
 
 	counts     map[string]int // of the tests, by their verdict
 	complaints []string
@@ -83,6 +86,7 @@ func (c *check) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	c.released, c.today = testsource.NewTree(os.DirFS(tree)), testsource.NewTree(os.DirFS("."))
 	for _, s := range c.suites {
 		for _, pkg := range s.packages {
 			if err := c.runPackage(ctx, s, tree, pkg); err != nil {
@@ -110,8 +114,7 @@ func (c *check) checkout() (string, error) {
 }
 
 func (c *check) runPackage(ctx context.Context, s suite, tree, pkg string) error {
-	fmt.Printf("%s: compiling %s of %s\n", s.name, pkg, c.release.Commit)
-	tests, err := s.compile(ctx, tree, pkg)
+	tests, err := s.tests(ctx, tree, pkg)
 	if err != nil {
 		return err
 	}
@@ -132,6 +135,13 @@ func (c *check) runPackage(ctx context.Context, s suite, tree, pkg string) error
 			}
 		}
 	}
+	if tests, err = c.dropUnchanged(ctx, s, pkg, tests); err != nil || len(tests) == 0 {
+		return err
+	}
+	fmt.Printf("%s: compiling %s of %s\n", s.name, pkg, c.release.Commit)
+	if err := s.compile(ctx, tests[0]); err != nil {
+		return err
+	}
 	ended := 0
 	runAll(ctx, tests, s.wide, limits{c.limit, min(c.limit, listedTime)}, func(o outcome) {
 		if ended++; ctx.Err() == nil {
@@ -141,13 +151,39 @@ func (c *check) runPackage(ctx context.Context, s suite, tree, pkg string) error
 	return nil
 }
 
+// dropUnchanged removes the tests that today's suite has unchanged, since the release check runs that against today's
+// program. It keeps a test that is listed as failing, and all that were selected by their names.
+func (c *check) dropUnchanged(ctx context.Context, s suite, pkg string, tests []test) (kept []test, _ error) {
+	if _, err := os.Stat(pkg); s.whole || c.only.String() != "" || errors.Is(err, os.ErrNotExist) {
+		return tests, nil
+	}
+	today, err := s.tests(ctx, ".", pkg)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range tests {
+		same, err := testsource.Same(c.released, c.today, pkg, t.name)
+		if err != nil {
+			return nil, err
+		}
+		if !same || len(t.listed) > 0 || !slices.ContainsFunc(today, func(x test) bool { return x.name == t.name }) {
+			kept = append(kept, t)
+		}
+	}
+	c.counts[verdictUnchanged] += len(tests) - len(kept)
+	fmt.Printf("%s: %d of %d tests of %s are unchanged, and left to today's suite\n",
+		s.name, len(tests)-len(kept), len(tests), pkg)
+	return kept, nil
+}
+
 // The verdicts on a test.
 const (
-	verdictPassed  = "passed"
-	verdictListed  = "failed as listed"
-	verdictWrong   = "WRONG"
-	verdictSkipped = "skipped"
-	verdictLeftOut = "left out"
+	verdictPassed    = "passed"
+	verdictListed    = "failed as listed"
+	verdictWrong     = "WRONG"
+	verdictSkipped   = "skipped"
+	verdictUnchanged = "unchanged"
+	verdictLeftOut   = "left out"
 )
 
 // note records an outcome, and returns its verdict.
@@ -178,7 +214,9 @@ func (c *check) note(o outcome) (verdict string) {
 
 func (c *check) summarize(took time.Duration) error {
 	var counts []string
-	for _, verdict := range []string{verdictPassed, verdictListed, verdictWrong, verdictSkipped, verdictLeftOut} {
+	for _, verdict := range []string{
+		verdictPassed, verdictListed, verdictWrong, verdictSkipped, verdictUnchanged, verdictLeftOut,
+	} {
 		counts = append(counts, fmt.Sprint(c.counts[verdict], " ", strings.ToLower(verdict)))
 	}
 	fmt.Printf("\n%s\nThe tests of %s took %.0f s: %s.\n",
@@ -187,7 +225,7 @@ func (c *check) summarize(took time.Duration) error {
 	case len(c.complaints) > 0:
 		return fmt.Errorf("exactly the tests in %s must fail, each for a correction:\n  %s",
 			correctionsFile, strings.Join(c.complaints, "\n  "))
-	case c.counts[verdictPassed]+c.counts[verdictListed] == 0:
+	case c.counts[verdictPassed]+c.counts[verdictListed]+c.counts[verdictUnchanged] == 0:
 		return errors.New("no test has run; check SUITE and RUN")
 	}
 	return nil

@@ -15,6 +15,7 @@ type suite struct {
 	tags  string
 	flags []string // of the test's program
 	wide  int      // how many parallel tests run at a time
+	whole bool     // its unchanged tests run too, since they use the release's packages
 }
 
 var suites = []suite{
@@ -24,7 +25,10 @@ var suites = []suite{
 	{name: "volumes", packages: []string{"test/volumes"}, tags: "faults", flags: []string{"-test.short"}, wide: 2},
 	{name: "elect", packages: []string{"test/elect"}, tags: "system", wide: 4},
 	{name: "postgres", packages: []string{"test/postgres"}, tags: "postgres", wide: 4},
-	{name: "packages", packages: []string{"test/clients"}, tags: "clients", flags: []string{"-test.parallel=3"}, wide: 3},
+	{
+		name: "packages", packages: []string{"test/clients"}, tags: "clients", flags: []string{"-test.parallel=3"},
+		wide: 3, whole: true,
+	},
 }
 
 // leftOut has the tests of those suites that do not run, by the reason. Each entry is the beginning of a name.
@@ -37,6 +41,7 @@ var leftOut = []struct {
 	}},
 	{"it is about an earlier release", []string{
 		"TestRelease_Shares", "TestReleased_", "TestErlang_MixedWithReleases", "TestErlang_SetRollsFromTheRelease",
+		"TestStore_SilentStarts",
 	}},
 }
 
