@@ -26,7 +26,8 @@
 // mutant and fail with it. Seeds are fixed, including those of property tests.
 // Mutants that change only the bodies of functions share one program for each package, in which
 // a variable of the environment turns one of them on. Any other mutant needs a build of its own,
-// which takes several seconds.
+// which takes several seconds. The release check runs `make mutants NAME=changed`, which takes
+// those whose patch, patched file or check has changed since the last release.
 //
 // `make mutants-search` looks for checks, and prints a head line for each that it finds. It
 // tries five layers in a copy of the tree: the tests of the changed package (test), the

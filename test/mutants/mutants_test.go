@@ -5,19 +5,24 @@ package mutants
 import (
 	"flag"
 	"fmt"
+	"os"
 	"regexp"
 	"runtime"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+
+	"veche/internal/dev/testenv"
+	"veche/test/internal/releases"
+	"veche/test/internal/testsource"
 )
 
 // states is how many of each scope the explorer walks.
 const states = 200_000
 
 var (
-	plant = flag.String("plant", "all", "plant all faults (all), or those whose names match this regular expression")
+	plant = flag.String("plant", "all", "all, changed, or a regular expression for the names of the faults to plant")
 	only  = flag.String("layer", "", "search with this layer only: test, explorer, story, storm or simulator")
 	first = flag.Bool("first", false, "end with the first layer that finds a fault")
 	seeds = flag.Int("seeds", 300, "how many seeds of the simulator a fault may survive that nothing else found")
@@ -29,6 +34,9 @@ func chosen(t *testing.T) []*Mutant {
 	if err != nil {
 		t.Fatal(err)
 	}
+	if *plant == "changed" {
+		return changedSince(t, releases.Last(), some)
+	}
 	if *plant != "all" {
 		wanted, err := regexp.Compile(*plant)
 		if err != nil {
@@ -39,6 +47,18 @@ func chosen(t *testing.T) []*Mutant {
 	if len(some) == 0 {
 		t.Fatalf("the name of no mutant matches %q", *plant)
 	}
+	return some
+}
+
+// changedSince returns the mutants for which the verdict of a release does not hold.
+func changedSince(t *testing.T, r releases.Release, all []*Mutant) (some []*Mutant) {
+	dir := t.TempDir()
+	testenv.Check(t, r.Checkout(dir))
+	released, err := Load(dir + "/test/mutants")
+	testenv.Check(t, err)
+	some, err = Changed(released, all, testsource.NewTree(os.DirFS(dir)), testsource.NewTree(os.DirFS(root)))
+	testenv.Check(t, err)
+	t.Logf("%d of %d mutants have changed since %s", len(some), len(all), r.Commit)
 	return some
 }
 
