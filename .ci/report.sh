@@ -47,7 +47,7 @@ report() {
       verdict="FAILED: see bin/ci/$name.log, replay with .ci/run $name" failed=$((failed + 1))
     fi
     [ "$cost" -le "${budget[$name]:-$cost}" ] || verdict+=', over its budget'
-    [ -z "${earlier[$name]:-}" ] || verdict+=', in an earlier run'
+    [ ! -e "$logs/$name.earlier" ] || verdict+=', in an earlier run'
     printf "$row" "$name" "$wall" "$cost" "${budget[$name]:--}" "$verdict"
     cpu=$((cpu + cost)) allowed=$((allowed + ${budget[$name]:-0}))
   done

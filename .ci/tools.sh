@@ -86,6 +86,16 @@ release_tools() {
   chromium --version
 }
 
+# tool_versions prints the versions of the kernel and of all that is installed for the stages. The makefiles pin the rest.
+tool_versions() {
+  uname -rm
+  go version
+  go env GOFLAGS GOEXPERIMENT
+  node --version
+  dpkg-query --show
+  printf '%s\n' {"$kubernetes","$OLDEST_PYTHON","$NEWEST_PYTHON","$NEWEST_BEAM"}/conda-meta/*.json
+}
+
 # imports MODULES reports whether Debian's Python has the modules.
 imports() { /usr/bin/python3 -c "import $1" 2>/dev/null; }
 

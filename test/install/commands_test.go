@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -21,6 +22,7 @@ make() {
 	[ "$1" != test-system ] || sh -c "${MEANWHILE:-}"
 	[ "$1" != "$FAILING" ]
 }
+tool_versions() { echo "${TOOLS:-}"; }
 go() { :; }
 awkwardly() { "$@"; }
 export -f gate_tools release_tools make go awkwardly
@@ -43,6 +45,7 @@ func newCICheckout(t *testing.T) ciCheckout {
 }
 
 func (c ciCheckout) write(name, text string) {
+	must(c.t, os.MkdirAll(filepath.Dir(filepath.Join(c.dir, name)), 0o700))
 	must(c.t, os.WriteFile(filepath.Join(c.dir, name), []byte(text), 0o600))
 }
 
@@ -95,43 +98,61 @@ func TestCI_GateIsFixed(t *testing.T) {
 	equal(t, "the nightly calls", strings.Join(calls, "; "), "gate_tools; race-all; race-long; release_tools")
 }
 
-// Goal: the release check repeats only what has not passed on the commit that is checked out.
+// Goal: the release check repeats only the stages that have failed, or whose inputs have changed since they passed.
 func TestCI_ReleaseCheckResumes(t *testing.T) {
 	c := newCICheckout(t)
-	all, output := c.ci("test-faults", "all")
+	c.write("test/upgrade/a_test.go", `"../../docs/operations.md#upgrade"`)
+	calls, output := c.ci("test-faults", "all")
 	has(t, output, " 1 failed\nexit 1")
-	if !slices.Contains(all, "test-system") || slices.Contains(all, "race-all") {
-		t.Errorf("the release check has made %q", all)
+	if !slices.Contains(calls, "mutants NAME=changed") || slices.Contains(calls, "race-all") {
+		t.Errorf("the release check has made %q", calls)
 	}
+	stages := regexp.MustCompile(`(?m)^=== (\w+) \(\d+ s since`)
+	ran := func(output string) (names []string) {
+		for _, m := range stages.FindAllStringSubmatch(output, -1) {
+			names = append(names, m[1])
+		}
+		return slices.DeleteFunc(slices.Sorted(slices.Values(names)), func(name string) bool { return name == "tools" })
+	}
+	all := strings.Join(ran(output), " ")
 	repeats := func(situation, want string) {
 		t.Helper()
-		calls, output := c.ci("nothing", "all")
-		equal(t, situation, strings.Join(calls, "; "), want)
-		has(t, output, " 0 failed\n", "exit 0")
+		_, output := c.ci("nothing", "all")
+		equal(t, situation, strings.Join(ran(output), " "), want)
+		has(t, output, " 0 failed\n", "has passed the release check", "exit 0")
 	}
-	repeats("after a failure", "gate_tools; release_tools; test-faults")
-	repeats("after a pass", "gate_tools; release_tools")
-	c.write("new", "text")
-	repeats("with a change", strings.Join(all, "; "))
-	must(t, os.Remove(filepath.Join(c.dir, "new")))
-	repeats("after a pass with a change", strings.Join(all, "; "))
-	c.write("new", "text")
+	repeats("after a failure", "faults")
 	c.commit()
-	repeats("on another commit", strings.Join(all, "; "))
+	repeats("on another commit with the same files", "")
+	for _, x := range []struct{ file, want string }{
+		{"raft/core.go", all},
+		{"internal/dev/testbed/cluster.go", all},
+		{"test/faults/a_test.go", "compile faults install lint soak suites test vet"},
+		{"docs/other.md", "browser install pages test"},
+		{"docs/operations.md", "browser install pages test upgrade"},
+	} {
+		c.write(x.file, "text")
+		repeats("with "+x.file, x.want)
+	}
+	c.write("docs/other.md", "another text")
+	repeats("with an edit", "browser install pages test")
+	must(t, os.Remove(filepath.Join(c.dir, "test/upgrade/a_test.go")))
+	repeats("without a file", "compile install lint suites test upgrade vet")
+	c.place = c.with("TOOLS=newer")
+	repeats("with other tools", all)
 }
 
-// Goal: the release check does not pass, and records no stage, once the tree has changed under it.
+// Goal: the release check does not pass, and does not record a stage, if an input changes under that.
 func TestCI_ReleaseCheckNoticesAChange(t *testing.T) {
 	for name, change := range map[string]string{
 		"an edit that is undone": "echo >>.gitignore && git checkout .gitignore",
 		"a new file":             "echo >new.go",
-		"a commit":               "git -c user.name=Test -c user.email=test@localhost commit --allow-empty -m empty",
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCICheckout(t)
 			c.place = c.with("MEANWHILE=" + change)
 			_, output := c.ci("nothing", "all")
-			has(t, output, "The tree has changed during the run", "exit 1")
+			has(t, output, "has changed during the run", "exit 1")
 			if _, err := os.Stat(filepath.Join(c.dir, "bin/ci/system.passed")); err == nil {
 				t.Error("the stage is recorded")
 			}
