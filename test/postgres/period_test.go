@@ -54,7 +54,7 @@ func TestRelease_SharesThePeriods(t *testing.T) {
 	}
 }
 
-// Goal: a start that does not answer is never taken for a success, and only one of today's that waits loses its period.
+// Goal: a start that does not answer is never taken for a success, and only one that waits loses its period.
 // Method: all cases share the 20 s of silence.
 func TestStore_SilentStarts(t *testing.T) {
 	released, err := releases.Last().Build(t.TempDir())
@@ -84,7 +84,7 @@ func TestStore_SilentStarts(t *testing.T) {
 		lock.Say("")
 	}
 	for p, code := range map[*child.Process]int{
-		retry(today, "killed"): 124, retry(today, "lapsed"): 69, retry(today, "waiter"): 3, retry(today, "old-waiter"): 0,
+		retry(today, "killed"): 124, retry(today, "lapsed"): 69, retry(today, "waiter"): 3, retry(today, "old-waiter"): 3,
 	} {
 		p.MustExit(code)
 	}

@@ -31,7 +31,7 @@ func play(s *Start, value string, over bool, meanwhile func(reads int, value str
 
 // Goal: each state of a claim, and each fate of its claimant, gives the verdict that the manual's table has.
 func TestBidder_Verdicts(t *testing.T) {
-	const old = "at 5.03 by a (A)" // as c856d24b claims
+	const old = "at 5.03 by a (A)" // as earlier releases have stored it
 	const oldRuns, own = old + ", running with token 7 and lease ff", "by b (B), waiting, unless killed"
 	a, patient, next := claimOf("a", 5, false), claimOf("a", 5, false), claimOf("c", 6, false).waiting()
 	patient.patient = true
@@ -66,9 +66,9 @@ func TestBidder_Verdicts(t *testing.T) {
 		{"killed while it waits for the next period", next, false, nil, Silent, "B?", 7},
 		{"gives its period back", waiting, false, becomes(1, a.Failed("124").Value), Won, own, 1},
 		{"deleted", running, false, becomes(1, ""), Won, own, 1},
-		{"c856d24b waits or runs", old, true, nil, Yield, old, 0},
-		{"c856d24b runs", oldRuns, false, nil, Yield, oldRuns, 0},
-		{"c856d24b was killed", oldRuns, true, nil, Failed, "is killed", 0},
+		{"no state", old, true, nil, Yield, old, 0},
+		{"runs, and is not open", oldRuns, false, nil, Yield, oldRuns, 0},
+		{"not open, and its term is over", oldRuns, true, nil, Failed, "is killed", 0},
 	} {
 		got, value, reads := play(startAt("b", 5, 4), c.found, c.over, c.meanwhile)
 		if got != c.want || !strings.HasSuffix(value, c.leaves) || reads != c.reads {

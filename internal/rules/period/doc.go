@@ -1,5 +1,5 @@
 // Package period decides which start of veche elect --once-per runs a period, and what the others report. It is pure.
-// It must never let a period run twice, also beside starts of c856d24b, which share the key.
+// It must never let a period run twice, also beside starts of the last release, which share the key.
 //
 // The claim on a period is the value of one key without a lease. It begins with the date of the claimant's start, in a
 // form that sorts like the date, and ends with a state:
@@ -16,7 +16,8 @@
 // A start that finds an open claim appends a question, which the claimant removes. A lease would tell of a kill only
 // after its TTL, which is minutes here, and regular beats would fill an etcd that never compacts.
 //
-// The claims of c856d24b are never open. One without a state may have run, so it is neither asked nor taken.
+// The key may still hold a claim of an earlier release. That has no state, or one that is not open. It may have run, so
+// it is neither asked nor taken.
 //
 // Start reading with claim.go, which has the claimant's changes. bidder.go has those of the other starts.
 package period

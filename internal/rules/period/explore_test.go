@@ -25,13 +25,12 @@ const (
 
 // An actor is a start, as the steward drives it.
 type actor struct {
-	old      bool // it is one of c856d24b, and uses only the names of its Bidder
 	stage    stage
 	bidder   Bidder
 	step     Step      // while it bids
 	admitted bool      // the record of its start has succeeded
 	claim    Claim     // once it has won
-	aside    Amendment // that it writes beside its other steps: an answer, or the record of c856d24b's start
+	aside    Amendment // the answer that it writes beside its other steps
 	outcome  Amendment
 	orphan   string // the open claim that it has found first, if the claimant had ended by then
 }
@@ -101,13 +100,6 @@ func (e *explorer) write(w world, k int, what string, amendment Amendment, then 
 
 func (e *explorer) bid(w world, k int) {
 	switch a := w.actors[k]; {
-	case a.old: // it has no bid but the first, and writes nothing if that fails
-		text := a.bidder.claim(a.bidder.Bids[0]).text
-		e.write(w, k, "bids as c856d24b", Amendment{text, Prefix, a.bidder.Bids[0].Limit}, func(w *world, a *actor) {
-			if a.stage = ended; w.key == text {
-				a.stage, a.claim = queued, a.bidder.claim(a.bidder.Bids[0])
-			}
-		})
 	case a.step.Action == Amend:
 		e.write(w, k, "amends", a.step.Amendment, e.saw)
 	case a.step.Action == Read:
@@ -154,12 +146,6 @@ func (e *explorer) hold(w world, k int) {
 	case a.stage == settling:
 		e.write(w, k, "settles", a.outcome, func(_ *world, a *actor) { a.stage = ended })
 		return
-	case a.stage == queued && a.old:
-		e.visit(w, k, "runs as c856d24b", func(w *world, a *actor) {
-			text := a.claim.text
-			a.aside = Amendment{strings.TrimSuffix(running.Value, open), strings.TrimSuffix(text, ")"), text + "!"}
-			w.begin(a)
-		})
 	case a.stage == queued:
 		e.write(w, k, "records its start", running, func(w *world, a *actor) {
 			a.stage, a.admitted = recording, a.claim.MayBegin(w.key)
@@ -178,10 +164,10 @@ func (w *world) begin(a *actor) {
 }
 
 // Goal: no period runs twice, and no start takes a claimant that had ended for a living one.
-// Method: visit all states of three starts. The letters are t for today's, p for a patient one, o for one of c856d24b,
-// n for one of the next period, and e for one that may claim that early.
+// Method: visit all states of three starts. The letters are t for an ordinary one, p for a patient one, n for one of
+// the next period, and e for one that may claim that early.
 func TestExplore_NoPeriodRunsTwice(t *testing.T) {
-	for _, kinds := range testenv.Rows([]string{"tto", "ttt", "ttn", "ptn", "pon", "ten"}) {
+	for _, kinds := range testenv.Rows([]string{"ttt", "ttn", "ptn", "ten"}) {
 		if t.Failed() {
 			return
 		}
@@ -195,14 +181,14 @@ func TestExplore_NoPeriodRunsTwice(t *testing.T) {
 				case 'e':
 					s.Bids = []Bid{bidAt(5, 23), {date(6, 0), date(6, 0), date(7, 0), date(5, 1), date(5, 0)}}
 				}
-				w.actors[k] = actor{old: kind == 'o', bidder: Bidder{Start: s}}
+				w.actors[k] = actor{bidder: Bidder{Start: s}}
 				w.actors[k].step = w.actors[k].bidder.Begin()
 			}
 			e := explorer{T: t, seed: maphash.MakeSeed(), seen: map[uint64]bool{}, reached: map[string]int{}}
 			e.expand(w)
 			t.Log(len(e.seen), "states")
-			if kinds == "tto" {
-				for _, event := range []string{"takes a claim", "runs", "runs as c856d24b", "sees a copy arrive", "is asked"} {
+			if kinds == "ttt" {
+				for _, event := range []string{"takes a claim", "runs", "sees a copy arrive", "is asked"} {
 					if e.reached[event] == 0 {
 						t.Errorf("no start %s", event)
 					}
