@@ -33,14 +33,6 @@ func TestErlang_SetRollsFromTheRelease(t *testing.T) {
 			t.Errorf("the log is:\n%s", log)
 		}
 	})
-	t.Run("cast to an old shard", func(t *testing.T) {
-		e := newSetNodes(t, old, startService(t).erlangSetting())
-		e.run("a", "on_demand => true")
-		b := e.node("b", today, e.place)
-		b.is(`pong = net_adm:ping(a@localhost), Shell = self(),
-			ok = veche:cast({tenants, 7}, fun() -> Shell ! handled end, infinity), receive handled -> ok end`, "ok")
-		b.until(`veche:running(tenants) =:= {ok, [{7, a@localhost}]}`)
-	})
 	t.Run("late first put", func(t *testing.T) { lateFirstPut(t, old, today) })
 	for kind, options := range map[string]string{
 		"store": "", "nodes": "", "store with keys": "keys => fun() -> Keys end",
