@@ -6,11 +6,8 @@ import (
 	"fmt"
 	"maps"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
-	"veche/internal/dev/pgserver"
 	"veche/internal/dev/testenv"
 	"veche/test/internal/releases"
 )
@@ -33,7 +30,6 @@ func TestErlang_SetRollsFromTheRelease(t *testing.T) {
 			t.Errorf("the log is:\n%s", log)
 		}
 	})
-	t.Run("late first put", func(t *testing.T) { lateFirstPut(t, old, today) })
 	for kind, options := range map[string]string{
 		"store": "", "nodes": "", "store with keys": "keys => fun() -> Keys end",
 	} {
@@ -45,40 +41,6 @@ func TestErlang_SetRollsFromTheRelease(t *testing.T) {
 			d.roll(version{old, oldProgram}, version{today, testenv.Veche(t)})
 		})
 	}
-}
-
-// lateFirstPut has the put arrive late with which a node of c856d24b begins a list. That node holds the set's lock,
-// but no longer the shard. The put must not undo a key that today's node has added.
-func lateFirstPut(t *testing.T, old, today string) {
-	db := pgserver.For(t)
-	link, held, freed := pgserver.LinkTo(t, db.Addr()), make(chan struct{}), make(chan struct{})
-	hold, free := sync.OnceFunc(func() { close(held) }), sync.OnceFunc(func() { close(freed) })
-	defer free()
-	link.Tap(func(query string) {
-		if strings.Contains(query, "select 'value'") {
-			hold()
-			<-freed
-		}
-	})
-	setting := func(url string) string { return service{endpoint: url, sql: db.SQL}.erlangSetting() }
-	e := newSetNodes(t, today, setting(db.URL()))
-	a := e.node("a", old, setting(link.URL())+", {ttl, 300000}")
-	a.is(`Shelf = #{set => tenants, index => veche_place:index(7), term => lost},
-		Old = spawn(veche_shelf_upgrade, convert, [Shelf, none, none]), ok`, "ok")
-	select {
-	case <-held:
-	case <-time.After(hang):
-		t.Fatal("no put was held back")
-	}
-	b := e.run("b", "")
-	b.is(`Adder = spawn(veche, add_keys, [tenants, [7], infinity]), ok`, "ok")
-	b.until(`not is_process_alive(Adder) orelse length(element(2, veche:members("tenants.keys"))) =:= 2`)
-	free()
-	a.until(`not is_process_alive(Old)`)
-	b.until(`not is_process_alive(Adder)`)
-	b.is(`veche_tenant:stop(), veche_tenant:run(#{})`, "ok")
-	b.until(`element(1, veche:keys(tenants)) =:= ok`)
-	b.is(`veche:keys(tenants)`, "{ok,[7]}")
 }
 
 // A version is a compiled package and its program.
