@@ -20,7 +20,7 @@ func TestErlang_SetRollsFromTheRelease(t *testing.T) {
 	oldProgram, err := releases.Last().Build(dir)
 	must(t, err)
 	today, old := compileProbe(t, erlangApp), compileProbe(t, dir+"/clients/erlang/veche")
-	t.Run("old program", func(t *testing.T) { // it takes the lines lock and erase only if a variable says so
+	t.Run("old program", func(t *testing.T) { // it takes the lines lock and erase without a variable
 		n := newErlangProject(t).node("a", today, fmt.Sprintf("{local, true}, {program, %q}", oldProgram))
 		n.is(`veche_tenant:run(#{keys => fun() -> [1] end}), veche_tenant:count_all(1)`, "[1]")
 		n.is(`{ok, Term} = veche:term({tenants, 1}), [veche:put(Term, k, v), veche:delete(Term, k), veche:get(k)]`,

@@ -9,11 +9,10 @@
 -spec open(veche_config:command(), Known :: binary()) -> {ok, port()} | {error, term()}.
 open({Program, Args, Variables} = Command, Known) ->
     EndsItself = {"VECHE_ENDS_ITSELF", veche_overdue:wanted(Command) andalso "1"},
-    Abilities = [{"VECHE_HOLD", "1"}, {"VECHE_YIELD", "own"}, {"VECHE_LOG", "lines"}, {"VECHE_ERASE", "1"}],
-    Alerts = [{"VECHE_LASTING", "1"}, {"VECHE_LOCKS", "1"}],
+    Abilities = [{"VECHE_HOLD", "1"}, {"VECHE_YIELD", "own"}, {"VECHE_LOG", "lines"}, {"VECHE_LASTING", "1"}],
     Deploy = {"VECHE_DEPLOY", veche_deploy:word()},
     Loss = {"VECHE_LOSS", "1"},
-    Others = Abilities ++ Alerts ++ Variables(),
+    Others = Abilities ++ Variables(),
     Options = [
         {args, Args},
         {env, [{"VECHE_KNOWN", binary_to_list(Known)}, Deploy, Loss, EndsItself] ++ Others},
