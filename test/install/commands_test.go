@@ -101,7 +101,7 @@ func TestCI_GateIsFixed(t *testing.T) {
 // Goal: the release check repeats only the stages that have failed, or whose inputs have changed since they passed.
 func TestCI_ReleaseCheckResumes(t *testing.T) {
 	c := newCICheckout(t)
-	c.write("test/upgrade/a_test.go", `"../../docs/operations.md#upgrade"`)
+	c.write("test/upgrade/a_test.go", `"../../docs/operate/operations.md#upgrade"`)
 	calls, output := c.ci("test-faults", "all")
 	has(t, output, " 1 failed\nexit 1")
 	if !slices.Contains(calls, "mutants NAME=changed") || slices.Contains(calls, "race-all") {
@@ -128,13 +128,13 @@ func TestCI_ReleaseCheckResumes(t *testing.T) {
 		{"raft/core.go", all},
 		{"internal/dev/testbed/cluster.go", all},
 		{"test/faults/a_test.go", "compile faults install lint soak suites test vet"},
-		{"docs/other.md", "browser install pages test"},
-		{"docs/operations.md", "browser install pages test upgrade"},
+		{"docs/start/comparison.md", "browser install pages test"},
+		{"docs/operate/operations.md", "browser install pages test upgrade"},
 	} {
 		c.write(x.file, "text")
 		repeats("with "+x.file, x.want)
 	}
-	c.write("docs/other.md", "another text")
+	c.write("docs/start/comparison.md", "another text")
 	repeats("with an edit", "browser install pages test")
 	must(t, os.Remove(filepath.Join(c.dir, "test/upgrade/a_test.go")))
 	repeats("without a file", "compile install lint suites test upgrade vet")

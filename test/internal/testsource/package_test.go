@@ -15,7 +15,7 @@ var sample = map[string]string{
 import "veche/internal/dev/bed"
 func TestMain(m *testing.M) { prepare(1) }
 // Goal: the goal.
-func TestOne(t *testing.T) { bed.Start(Product()); (&rig{}).check(limit, "testdata/one.txt", "../docs/one.md#top") }
+func TestOne(t *testing.T) { bed.Start(Product()); (&rig{}).check(limit, "testdata/one.txt", "../pages/one.md#top") }
 func TestTwo(t *testing.T) { use("testdata/two.txt", "../deploy", docs+"two.md"); bed.Long(t) }
 func FuzzThree(f *testing.F) { rapid.Check() }`,
 	"a/rig_test.go": `package a
@@ -36,9 +36,9 @@ func Unused() { "unused" }`,
 	"a/testdata/one.txt":           "first data",
 	"a/testdata/two.txt":           "second data",
 	"a/testdata/stories/x.txt":     "unnamed data",
-	"docs/one.md":                  "first page",
-	"docs/two.md":                  "second page",
-	"docs/three.md":                "third page",
+	"pages/one.md":                  "first page",
+	"pages/two.md":                  "second page",
+	"pages/three.md":                "third page",
 	"deploy/units/a.service":       "a unit",
 }
 
