@@ -2,7 +2,10 @@ package main
 
 import (
 	"context"
+	"net"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -340,4 +343,43 @@ func TestSickMember_SlowOneLetsAnImpatientClientGo(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Goal: the clients of a slow member connect anew at a bounded rate, if they can only come back to it.
+// Method: all their puts have less time than the member needs, so each would cost a handshake.
+func TestSickMember_SlowOneLimitsReconnections(t *testing.T) {
+	const clients, seconds, burst, perSecond = 300, 8, 1000, 100
+	testenv.Long(t)
+	testbed.Virtual(t, 3, func(c *testbed.Cluster) {
+		c.Leader()
+		slow := c.Follower()
+		for ms := time.Duration(50); ms <= 400; ms += 50 {
+			slow.Delay(ms*time.Millisecond, c.Others(slow)...)
+			c.Pass(2 * time.Second)
+		}
+		var dials atomic.Int64
+		dial := func(ctx context.Context, kind, addr string) (net.Conn, error) {
+			dials.Add(1)
+			return network.DialOf(c.Context())(ctx, kind, addr)
+		}
+		var all sync.WaitGroup
+		end := time.Now().Add(seconds * time.Second)
+		for range clients {
+			conn, err := cli.DialBy(slow.ClientAddr(), dial)
+			testenv.Check(c, err)
+			all.Go(func() {
+				defer conn.Close()
+				for time.Now().Before(end) {
+					ctx, cancel := context.WithTimeout(c.Context(), 600*time.Millisecond)
+					_, _ = pb.NewKVClient(conn).Put(ctx, &pb.PutRequest{Key: []byte("k")}, grpc.WaitForReady(true))
+					cancel()
+				}
+			})
+		}
+		all.Wait()
+		again, p := dials.Load()-2*clients, slow.Status().Progress // the first return of each is not limited
+		if again < burst || again > burst+(seconds+1)*perSecond || p.Away || !p.Relieved {
+			c.Errorf("clients have come back %d more times, and the member reports %+v", again, p)
+		}
+	})
 }

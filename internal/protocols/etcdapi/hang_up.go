@@ -1,6 +1,7 @@
 package etcdapi
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
@@ -24,7 +25,7 @@ func (u *usage) hangUpIfUseless(ctx context.Context, err error) {
 	case isGoClient(ctx) && u.s.unfit(): // it would use up its 100 attempts in three seconds, whatever its deadline
 		c.SendAway(u.s.unfit)
 	case s.Refusal() == nil && !s.Relieved() && lasted < hangUpLeaderless:
-	case age >= hangUpMin && (age > lasted || u.s.returns.allow(time.Now())):
+	case age >= hangUpMin && (age > u.s.returns.troubledFor(time.Now(), lasted) || u.s.returns.allow(time.Now())):
 		c.GoAway()
 	}
 }
@@ -37,8 +38,21 @@ func (s *Front) unfit() bool {
 
 // returns limits how often clients that have come back are sent away again, since each causes a handshake.
 type returns struct {
-	mu   sync.Mutex // guards: paid
-	paid time.Time  // when those so far would have ended, at the steady rate
+	mu          sync.Mutex // guards: the rest
+	paid        time.Time  // when those so far would have ended, at the steady rate
+	first, last time.Time  // of the latest series of clients that were to be sent away
+}
+
+// troubledFor notes a client that is to be sent away, and returns the age below which its connection may be one that
+// has come back. That is the time without a leader, or else the length of the series.
+func (r *returns) troubledFor(now time.Time, leaderless time.Duration) time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if now.Sub(r.last) > hangUpCalm {
+		r.first = now
+	}
+	r.last = now
+	return cmp.Or(leaderless, now.Sub(r.first))
 }
 
 func (r *returns) allow(now time.Time) bool {

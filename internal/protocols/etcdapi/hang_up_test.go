@@ -18,3 +18,15 @@ func TestReturns_AreLimited(t *testing.T) {
 		}
 	}
 }
+
+// Goal: connections from before the trouble are not limited, so any number of clients can leave a failed member at once.
+func TestReturns_BeginWithTheTrouble(t *testing.T) {
+	var r returns
+	for _, x := range []struct{ second, leaderless, want time.Duration }{
+		{100, 0, 0}, {108, 0, 8}, {116, 0, 16}, {117, 2, 2}, {130, 0, 0},
+	} {
+		if got := r.troubledFor(time.Unix(int64(x.second), 0), x.leaderless*time.Second); got != x.want*time.Second {
+			t.Errorf("at %d s, the trouble has lasted for %v, want %d s", x.second, got, x.want)
+		}
+	}
+}

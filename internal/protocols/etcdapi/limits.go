@@ -116,6 +116,8 @@ const (
 	hangUpMin = 250 * time.Millisecond
 	// Of the clients that have come back, hangUpBurst are sent away at once, and then one each hangUpEvery.
 	hangUpBurst, hangUpEvery = 1000, 10 * time.Millisecond
+	// After hangUpCalm without a hang-up, no client counts as one that has come back. The burst is whole again by then.
+	hangUpCalm = hangUpBurst * hangUpEvery
 	// A member that merely lacks a leader begins after hangUpLeaderless.
 	hangUpLeaderless = time.Second
 	// refusalHold is how long a refusal in JSON stays open, as long as etcd is silent. Each refusalCheck, it ends if the
