@@ -56,3 +56,14 @@ func Predecessor(before []Term, seen int64) (Term, bool) {
 	}
 	return before[at], true
 }
+
+// LastSuccess returns the latest date by which a command is known to have succeeded, or 0. If the end of its term has
+// no date, the beginning counts.
+func LastSuccess(terms []Term) (date int64) {
+	for _, t := range terms {
+		if t.Succeeded() {
+			date = max(date, t.Since, t.Until)
+		}
+	}
+	return date
+}

@@ -68,6 +68,10 @@ type Writes struct {
 // noteMillis is for how long a revoked term waits for its note.
 const noteMillis = 1000
 
+// briefWritesMax is how many brief terms are written at once, since each delays the next ones. It leaves room for last
+// successes beside the terms of a busy lock.
+const briefWritesMax = 2 * BriefMax
+
 // Due returns the writes that bring the records up to date and within their bounds. Its arguments are those of Read
 // for all terms, the date, and whether brief terms may be written.
 func Due(s *store.Store, unwritten []Term, date int64, brief bool) (w Writes) {
@@ -82,7 +86,7 @@ func Due(s *store.Store, unwritten []Term, date int64, brief bool) (w Writes) {
 			continue
 		}
 		awaitsNote := t.Reason == Deleted && t.Until <= date && date < t.Until+noteMillis
-		if awaitsNote || t.Brief() && !brief {
+		if awaitsNote || t.Brief() && (!brief || w.Brief == briefWritesMax) {
 			w.Later = true
 			continue
 		}

@@ -68,6 +68,12 @@ func (t Term) EndedEarlier() bool {
 	return !t.Dated && t.Until != 0 && (t.Reason == Lost || t.Reason == Stalled)
 }
 
+// Success is the detail of a term whose command has done its work. It is a stored form, which earlier releases write too.
+const Success = "the command ended with code 0"
+
+// Succeeded reports whether the term's command has done its work.
+func (t Term) Succeeded() bool { return t.Detail == Success }
+
 // Why returns the cause of a term's end for people.
 func (t Term) Why() string { return cmp.Or(t.Detail, phrases[t.Reason]) }
 
