@@ -139,6 +139,29 @@ func TestLateBefore_KeepsAnHourlyLineToItsDays(t *testing.T) {
 	})
 }
 
+// Goal: a daily line runs on each day, also if it is started again on the eve of summer time, or on any other day.
+// So no start but one in the hour before the last may mark the claim.
+// Method: a retry follows each run by some hours. It must lose, and not cost the next run.
+func TestLateBefore_SparesADailyLineThatIsRetried(t *testing.T) {
+	eachZone(t, func(t *testing.T, zone *time.Location) {
+		for hour := range 24 {
+			starts := cronLine{zone, hour, false}.starts()
+			for _, delay := range []time.Duration{10 * time.Minute, 2 * time.Hour, 9 * time.Hour} {
+				var claim time.Time
+				var marked bool
+				for _, now := range slices.SortedFunc(maps.Keys(starts), time.Time.Compare) {
+					all := bids(starts[now], day)
+					k := slices.IndexFunc(all, func(b bid) bool { return claim.Before(b.limit) })
+					if k < 0 || k > 0 && marked {
+						t.Fatalf("with a retry after %v, the line does not run at %v", delay, starts[now])
+					}
+					claim, marked = all[k].at, all[k].at.Before(lateBefore(starts[now].Add(delay), day))
+				}
+			}
+		}
+	})
+}
+
 // Goal: the dates of a claim sort like their times, and a period that is given back is free for its own starts only.
 func TestStartAt_DatesTheBids(t *testing.T) {
 	berlin, err := time.LoadLocation("Europe/Berlin")
