@@ -151,3 +151,46 @@ func TestStop_EndsWithTheTerm(t *testing.T) {
 		})
 	}
 }
+
+// Goal: what a job leaves in a session without a leader, as behind su -c, fails its run. That holds with a health check
+// too, whose own orphans fail none, although they look the same.
+func TestStop_TellsStraysFromDaemons(t *testing.T) {
+	t.Parallel()
+	const stray, agent = "setsid -w sh -c 'tail -f /dev/null &'", "setsid tail -f /dev/null &"
+	for name, c := range map[string]struct {
+		check, script string
+		code          int
+	}{
+		"a stray": {"", stray, 75}, "beside a check": {"true", stray, 75}, "of a check": {stray, agent, 0},
+		"one that ends": {"", "setsid -w sh -c '(sleep 0.1; :) &'", 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newShell(t, 0, testbed.Options{})
+			timeout := map[bool]string{true: "1h", false: "1s"}[name == "one that ends"]
+			p := s.start(s.veche, "elect", "job", "--local", "--once", "--ttl=10m", "--stop-timeout="+timeout,
+				"--check="+c.check, "--", "sh", "-c", c.script)
+			if p.MustExit(c.code); timeout == "1s" {
+				p.Log.Await("WARN", "outlasted the command", "tail[")
+			}
+		})
+	}
+}
+
+// Goal: with a signal that needs a handler, a worker without one still gets SIGTERM, whoever has started it.
+func TestStop_ReplacesWinch(t *testing.T) {
+	t.Parallel()
+	const program = `$| = 1; $SIG{$ARGV[0]} = sub { print "$ARGV[0]\n"; exit }; print "up\n"; sleep 1 while 1`
+	for _, server := range []string{`exec perl -e "$0" WINCH`, `perl -e "$0" WINCH; exit`} {
+		t.Run(server[:4], func(t *testing.T) {
+			s := newShell(t, 0, testbed.Options{})
+			p := s.start(s.veche, "elect", "job", "--local", "--ttl=10m", "--stop-signal=WINCH", "--stop-timeout=1s", "--",
+				"sh", "-c", `perl -e "$0" TERM & `+server, program)
+			p.Out.Expect("up")
+			p.Out.Expect("up")
+			p.Signal(syscall.SIGTERM)
+			p.Out.Expect("WINCH")
+			p.Out.Expect("TERM")
+			p.MustExit(0)
+		})
+	}
+}

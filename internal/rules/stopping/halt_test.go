@@ -16,6 +16,7 @@ func TestHalts_UnlessIgnoredOrOver(t *testing.T) {
 		{"sh:s .xz", sec, true},
 		{"sh:s .agent:d", sec, false},
 		{"sh:s .agent:d", 2900 * ms, true},
+		{"su .xz:df", sec, true},
 		{"sh:s", 2900 * ms, true},
 	} {
 		var look Look
@@ -30,5 +31,14 @@ func TestHalts_UnlessIgnoredOrOver(t *testing.T) {
 		if got := s.Halts(3*sec, look); got != c.want {
 			t.Errorf("%q, ended at %v: halts is %t", c.tree, c.ended, got)
 		}
+	}
+}
+
+// Goal: what a run has left may have ended by the same signal, however long ago its command has ended.
+func TestHalts_JustAfterTheLastPartOfTheRun(t *testing.T) {
+	s := New(Settings{Timeout: 8 * sec, Run: true})
+	s.Step(sec, Look{parse("sh .xz")[1].Process}, Limit{})
+	if s.Step(5*sec, nil, Limit{}); !s.Halts(5*sec+100*ms, nil) {
+		t.Error("the run counts as done")
 	}
 }

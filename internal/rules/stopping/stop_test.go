@@ -26,6 +26,7 @@ type program struct {
 // parse reads a tree. Each word is a process, with a dot for each ancestor, and the first one is the command.
 // After its name and a colon come letters: it has a handler, is a shell, ignores the signal, has a group of its own, is
 // a daemon, waits for its children, takes 2 s to end after its signal, or never ends by it. @N is its end by itself.
+// A daemon leads its session, unless it has forked twice (f). With a, it comes from a health check.
 func parse(tree string) (all []*program) {
 	var above []*program
 	for i, word := range strings.Fields(tree) {
@@ -38,6 +39,12 @@ func parse(tree string) (all []*program) {
 		}}
 		if depth > 0 {
 			p.Parent, p.Group, p.Daemon = above[depth-1].PID, above[depth-1].Group, above[depth-1].Daemon
+			p.Session = above[depth-1].Session
+		}
+		if p.Aside = has("a"); has("f") {
+			p.Session = 100 + p.PID
+		} else if has("d") {
+			p.Session = p.PID
 		}
 		if p.Daemon = p.Daemon || has("d"); has("g") || has("d") {
 			p.Group = p.PID
@@ -92,10 +99,12 @@ func (x scene) play(check func(now Time, to *program, alive []*program)) (string
 		var names []string
 		for _, sig := range append(signals, d.Signals...) {
 			p := alive[slices.IndexFunc(alive, func(p *program) bool { return p.ID == sig.To })]
-			if p.signals++; p.drain >= 0 {
-				p.ends = min(cmp.Or(p.ends, 3600*sec), now+p.drain)
+			if !x.Inert || sig.Plain || p.Handles {
+				if p.signals++; p.drain >= 0 {
+					p.ends = min(cmp.Or(p.ends, 3600*sec), now+p.drain)
+				}
+				check(now, p, alive)
 			}
-			check(now, p, alive)
 			names = append(names, p.Name+map[bool]string{true: "*"}[sig.Plain])
 		}
 		killed := d.Kill || now == x.limit.Kill
@@ -183,6 +192,14 @@ func TestStep_EndsARun(t *testing.T) {
 		"a deaf one":         {scene{tree: "sh@1 .xz:i"}, "9s: xz*; 10s: kill", "xz[2]"},
 		"a daemon":           {scene{tree: "sh@1 agent:d"}, "9s: agent*; 9s: end", ""},
 		"a tunnel":           {scene{tree: "sh@1 .scp:n ssh:d"}, "9s: scp; 9.5s: ssh*; 10s: kill", "scp[2]"},
+		"behind su":          {scene{tree: "su@1 .sh:ds@1 ..xz"}, "9s: xz*; 9s: end", "xz[3]"},
+		"and in time":        {scene{tree: "su@1 .sh:ds@1 ..xz@5"}, "5s: end", ""},
+		"and an agent":       {scene{tree: "su@1 .sh:ds@1 ..agent:d"}, "9s: agent*; 9s: end", ""},
+		"a leader that ends": {scene{tree: "sh@1 .script:ds@3 ..xz"}, "9s: xz*; 9s: end", "xz[3]"},
+		"forked twice":       {scene{tree: "sh@1 epmd:df"}, "9s: epmd*; 9s: end", "epmd[2]"},
+		"by a health check":  {scene{tree: "sh@1 epmd:dfa"}, "9s: epmd*; 9s: end", ""},
+		"a daemon's worker":  {scene{tree: "sh@1 master:dh .worker"}, "9s: master*; 9s: worker*; 9s: end", ""},
+		"a sidecar":          {scene{tree: "sh:s .job:h2 pool:df", asks: at(sec)}, "1s: sh job; 3s: pool*; 3s: end", "pool[3]"},
 		"a killed loop":      {scene{tree: "sh@1 sleep"}, "1s: sleep* kill", ""},
 		"and a log":          {scene{tree: "sh@1 sleep tee@2"}, "1s: sleep*; 2s: end", ""},
 		"a loop":             {scene{tree: "sh@1 .loop:s ..sleep"}, "9s: loop sleep; 9s: end", "loop[2] sleep[3]"},
@@ -199,6 +216,32 @@ func TestStep_EndsARun(t *testing.T) {
 	if s := (scene{Run: true, tree: "sh@1 .tail"}).mustGive(t, "no timeout", "1s: tail; 1s: end"); s.Cut() != nil {
 		t.Errorf("without a timeout, the cut is %v", s.Cut())
 	}
+}
+
+// Goal: a leader that has exited, and is not reaped yet, no longer covers the work in its session.
+func TestStep_TakesNoDeadLeaderForALivingOne(t *testing.T) {
+	all, s := parse("su .sh:d ..xz"), New(Settings{Timeout: DefaultTimeout, Run: true})
+	all[1].Dying = true
+	if s.Step(sec, Look{all[1].Process, all[2].Process}, Limit{}); s.Settled() {
+		t.Error("the run is settled")
+	}
+	if s.Step(sec, Look{all[1].Process}, Limit{}); !s.Settled() {
+		t.Error("a daemon that ends is a part of the run")
+	}
+}
+
+// Goal: a process on which the signal has no effect gets SIGTERM before its kill, but a wrapper lasts with its server.
+func TestStep_ReplacesAnInertSignal(t *testing.T) {
+	for tree, want := range map[string]string{
+		"server:h2 .worker":           "1s: server; 3s: worker*; 3s: end",
+		"sh:s@3 .server:h2 .worker":   "1s: sh server worker; 11s: worker*; 11s: end",
+		"sh:sw@1 .server:hn@20":       "1s: sh server; 20s: end",
+		"sh:hs .tini:w@1 ..server:h2": "1s: sh tini server; 3s: end",
+	} {
+		scene{Timeout: DefaultTimeout, Inert: true, tree: tree, asks: []Time{sec}}.mustGive(t, tree, want)
+	}
+	lost := scene{Timeout: DefaultTimeout, Inert: true, tree: "server:h .worker", limit: Limit{sec, 3 * sec}}
+	lost.mustGive(t, "a lost term", "1s: server worker; 1s: worker*; 1s: end")
 }
 
 // Goal: the next master does not wait for what a crashed service has left.
@@ -236,7 +279,7 @@ func TestStop_KeepsItsRules(t *testing.T) {
 		x := scene{
 			Whom: rapid.SampledFrom([]Whom{Auto, Command, All}).Draw(t, "whom"), Run: rapid.Bool().Draw(t, "run"),
 			Timeout: seconds.Draw(t, "timeout") - sec, asks: rapid.SliceOfN(seconds, 0, 2).Draw(t, "asks"),
-			interrupts: rapid.SliceOfN(seconds, 0, 2).Draw(t, "interrupts"),
+			interrupts: rapid.SliceOfN(seconds, 0, 2).Draw(t, "interrupts"), Inert: rapid.Bool().Draw(t, "inert"),
 		}
 		if rapid.Bool().Draw(t, "lost") {
 			x.limit.Call = seconds.Draw(t, "call")
@@ -246,7 +289,7 @@ func TestStop_KeepsItsRules(t *testing.T) {
 		x.tree = fmt.Sprintf("p:%s@%d", rapid.StringMatching("h?s?[2n]?").Draw(t, "command"), end/sec)
 		for depth, n := 0, rapid.IntRange(0, 6).Draw(t, "processes"); n > 0; n-- {
 			depth = rapid.IntRange(0, depth+1).Draw(t, "depth")
-			x.tree += " " + strings.Repeat(".", depth) + rapid.StringMatching("p:[hi]?s?[gd]?w?[2n]?(@[1-9])?").Draw(t, "p")
+			x.tree += " " + strings.Repeat(".", depth) + rapid.StringMatching("p:[hi]?s?(g|d|df)?w?[2n]?(@[1-9])?").Draw(t, "p")
 		}
 		over, stoppedLate := false, false
 		story, s := x.play(func(now Time, to *program, alive []*program) {
@@ -258,15 +301,16 @@ func TestStop_KeepsItsRules(t *testing.T) {
 				t.Fatalf("the kill is at %v", now)
 			case over:
 				stoppedLate = stoppedLate || slices.ContainsFunc(alive, works) && now != x.limit.Kill
-				if crash := !x.Run && now <= end+pauseMax && !runs; !crash && slices.ContainsFunc(alive, untold) {
+				crash, wraps := !x.Run && now <= end+pauseMax && !runs, x.Inert && (runs || now <= end+pauseMax)
+				if !crash && !wraps && slices.ContainsFunc(alive, untold) {
 					t.Fatalf("a process is killed without a signal at %v", now)
 				}
 			case to.signals > 1:
 				t.Fatalf("%d gets a second signal at %v", to.PID, now)
-			case to.Daemon && slices.ContainsFunc(alive, func(p *program) bool { return works(p) && untold(p) }):
+			case to.Daemon && !x.Inert && slices.ContainsFunc(alive, func(p *program) bool { return works(p) && untold(p) }):
 				t.Fatalf("the daemon %d does not come last at %v", to.PID, now)
 			default:
-				stoppedLate = stoppedLate || !runs && works(to) && !to.Ignores
+				stoppedLate = stoppedLate || !runs && (works(to) || to.Session > 100) && !to.Ignores
 			}
 		})
 		if !over || x.Run && x.Timeout > 0 && stoppedLate && s.Cut() == nil {

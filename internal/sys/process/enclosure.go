@@ -28,6 +28,9 @@ func NewMark() Mark { return Mark(markBase | rand.Uint64N(markBase)).First() }
 // First returns the first mark of the same steward.
 func (m Mark) First() Mark { return m &^ (termsMax - 1) }
 
+// aside returns the mark for what a steward with a command starts beside that.
+func (m Mark) aside() Mark { return m.First() + 1 }
+
 // Enclosure tells the processes of a steward's jobs from all others, even after the steward's death.
 type Enclosure struct {
 	Mark   Mark   // the first of the steward's marks
