@@ -238,7 +238,9 @@ func TestCommand_RunsOnlyWhileTheCheckSucceeds(t *testing.T) {
 	starting.MustExit(0)
 
 	hung := s.elect("other", "--check-timeout=10ms", "--check=sleep 600", "--", "true")
-	hung.Log.Await("the health check fails", "longer than --check-timeout")
+	if line := hung.Log.Await("the health check fails", "longer than --check-timeout"); strings.Contains(line, "sleep") {
+		t.Errorf("the log quotes the check, which may have a password: %s", line)
+	}
 }
 
 // Goal: a steward leaves a frozen server, with its watch, and keeps its term meanwhile.

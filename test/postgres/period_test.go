@@ -8,8 +8,10 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"veche/internal/dev/child"
+	"veche/internal/dev/pgserver"
 	"veche/internal/dev/testbed"
 	"veche/internal/dev/testenv"
 	"veche/test/internal/releases"
@@ -115,4 +117,72 @@ func TestStore_RunAnswersAfterAnOutage(t *testing.T) {
 
 func (g *team) claim(election string) string {
 	return g.sql("select encode(value, 'escape') from veche where kind = 'value' and name = '" + election + ".claimed'")
+}
+
+// Goal: the alert works with a store, also after many locks, and fails with the reason if the database is away.
+// A success of the last release counts too.
+func TestStore_AlertsOfAFailedRun(t *testing.T) {
+	released, err := releases.Last().Build(t.TempDir())
+	testenv.Check(t, err)
+	g, today := newStoreTeam(t), testenv.Veche(t)
+	start := func(program, name, script string) *child.Process {
+		return g.add(fmt.Sprint("c", len(g.Members))).Exec(program, "elect", name, "--once-per=876000h", "--",
+			"sh", "-c", script)
+	}
+	start(today, "good", "true").MustExit(0)
+	start(released, "old", "true").MustExit(0)
+	deaf := start(today, "deaf", "trap '' TERM; trap 'exit 0' USR1; echo runs; read -r _")
+	deaf.Out.Expect("runs")
+	deaf.Signal(syscall.SIGTERM)
+	deaf.Signal(syscall.SIGUSR1)
+	deaf.MustExit(0)
+	g.sql(`insert into veche (kind, name, lease, revision, dated, ended, reason)
+		select 'term', convert_to('lock' || n, 'UTF8'), n, revision + n, 1000, 2000, 'finished'
+		from generate_series(1, 500) n, veche where kind = 'head'`)
+	start(today, "failed", "exit 3").MustExit(3)
+	if locks := g.sql("select count(*) from veche where kind = 'term' and name like 'lock%'"); locks != "100" {
+		t.Fatalf("the history has %s locks", locks)
+	}
+	for _, name := range []string{"good", "old", "deaf"} {
+		g.run("elections "+name+" --succeeded-within=1h", 0, "")
+	}
+	g.run("elections good --succeeded-within=1ms", 1, "the last was at")
+	g.run("elections failed --succeeded-within=1h", 1, "ended with code 3")
+	testenv.Check(t, g.db.Stop())
+	g.run("elections good --succeeded-within=1h", 1, "it is not known")
+}
+
+// Goal: a start that its database refuses ends after 30 s, so that cron reports it. One with a --wait runs late, and so
+// does one whose database is away for as long. A run that is under way goes on.
+func TestStore_RefusedStartEnds(t *testing.T) {
+	g := newStoreTeam(t)
+	start := func(name, script string, flags ...string) *child.Process {
+		line := []string{testenv.Veche(t), "elect", name, "--once-per=876000h"}
+		return g.add(name).Exec(slices.Concat(line, flags, []string{"--", "sh", "-c", script})...)
+	}
+	running := start("running", "echo runs; read -r _")
+	running.Out.Expect("runs")
+	g.sql("alter role " + pgserver.User + " nologin; " +
+		"select pg_terminate_backend(pid) from pg_stat_activity where usename = '" + pgserver.User + "'")
+	patient, link := start("patient", "true", "--wait=1h"), pgserver.LinkTo(t, g.db.Addr())
+	link.Cut(true)
+	direct := g.url
+	g.url = link.URL()
+	away := start("away", "true")
+	away.Log.Await("the store fails")
+	patient.Log.Await("refuses the user")
+	g.url = direct
+	began := time.Now()
+	refused := start("refused", "true")
+	refused.MustExit(69)
+	refused.Log.Await("veche: ", "refuses the user", "set --wait")
+	if time.Since(began) < 30*time.Second {
+		t.Errorf("it has given up after %v", time.Since(began))
+	}
+	g.sql("alter role " + pgserver.User + " login")
+	link.Cut(false)
+	running.Say("")
+	for _, p := range []*child.Process{running, patient, away} {
+		p.MustExit(0)
+	}
 }

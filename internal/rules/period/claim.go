@@ -22,6 +22,9 @@ type Claim struct {
 	Begun bool // the command was started
 }
 
+// End returns the date at which its period ends, without the Prefix.
+func (c Claim) End() string { return strings.TrimPrefix(c.bid.End, Prefix) }
+
 // first makes the claim.
 func (c Claim) first() Amendment { return Amendment{c.waiting(), Prefix, c.bid.Limit} }
 
