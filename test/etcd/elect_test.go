@@ -59,6 +59,10 @@ func TestElect_SharesItsQueueWithEtcdctl(t *testing.T) {
 			observer.await("third", "-")
 			history := map[string]string{"veche": "the command ended with code 0", "etcd": "keeps no history"}
 			c.talk(c.veche, "elections", "--history", endpoints).await(history[kind], "-")
+			alert := c.talk(c.veche, "elections", "/svc/job", "--succeeded-within=1h", endpoints)
+			if alert.MustExit(map[string]int{"veche": 0, "etcd": 1}[kind]); kind == "etcd" {
+				alert.await(history[kind], "-")
+			}
 		})
 	}
 }

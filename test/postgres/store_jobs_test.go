@@ -3,6 +3,7 @@
 package postgres
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -11,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"veche/internal/dev/child"
 	"veche/internal/dev/pgserver"
 	"veche/internal/dev/testenv"
 )
@@ -28,6 +30,7 @@ func TestStore_CronLeavesNothingBehindAHungRun(t *testing.T) {
 }
 
 // Goal: the manual's crontab line finds veche with the path of Debian's cron, and its job outlasts an outage of 15 s.
+// Its alert fails until then, and its line for a launcher picks one start.
 // Method: another directory stands in for /usr/local/bin, and the URL has the quotes that --env-file leaves.
 func TestStore_RunsTheCrontabLine(t *testing.T) {
 	g := newStoreTeam(t)
@@ -35,17 +38,26 @@ func TestStore_RunsTheCrontabLine(t *testing.T) {
 	testenv.Check(t, os.Mkdir(bin, 0o755))
 	testenv.Check(t, os.Symlink(m.Program, filepath.Join(bin, "veche")))
 	testenv.Check(t, os.WriteFile(filepath.Join(bin, "report"), []byte("#!/bin/sh\necho runs; read -r _\n"), 0o755))
-	line := testenv.CodeBlocks(t, "../../docs/elect/recipes.md", "text", 1)[0]
-	line = regexp.MustCompile(`^(\S+ ){5}|--(endpoints|tls) \S+`).ReplaceAllString(line, "")
-	line = strings.ReplaceAll(line, "/usr/local/bin", "'"+bin+"'")
-	p := m.Exec("env", "-i", "PATH=/usr/bin:/bin", `VECHE_STORE="`+g.url+`"`, "/bin/sh", "-c", line)
+	lines := testenv.CodeBlocks(t, "../../docs/elect/recipes.md", "text", 3)
+	cron := func(line string) *child.Process {
+		line = regexp.MustCompile(`^(\S+ ){5}|--(endpoints|tls) \S+`).ReplaceAllString(line, "")
+		line = strings.NewReplacer("/usr/local/bin", "'"+bin+"'", "php", "echo", "per 1m", "per 876000h").Replace(line)
+		return g.add(fmt.Sprint("c", len(g.Members))).Exec("env", "-i", "PATH=/usr/bin:/bin", `VECHE_STORE="`+g.url+`"`,
+			"/bin/sh", "-c", line)
+	}
+	job, alert, launcher := lines[0], lines[1], lines[2]
+	cron(launcher).Out.Await("schedule:run")
+	cron(launcher).MustExit(1)
+	p := cron(job)
 	p.Out.Expect("runs")
+	cron(alert).MustExit(1)
 	testenv.Check(t, g.db.Stop())
 	g.Pass(15 * time.Second)
 	testenv.Check(t, g.db.Start())
 	p.Log.Await("the store fails")
 	p.Say("")
 	p.MustExit(0)
+	cron(alert).MustExit(0)
 }
 
 // Goal: with the flags of the manual's example, a job that crashes ends veche elect, so that a supervisor sees it.

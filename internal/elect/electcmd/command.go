@@ -49,7 +49,7 @@ What it leaves behind after a stop or a run has --stop-timeout to end.
 
 Exit codes, besides the command's own, or 128 + its signal:
   2    a setting is wrong
-  69   the cluster refused this candidate, its voter failed, or this period's run failed
+  69   the cluster or the database refused this candidate, its voter failed, or this period's run failed
   75   veche elect was frozen or partly killed, or a run under --once or --once-per was cut short
   124  --wait ran out, or this period's run does not answer
   126  the command cannot be run
