@@ -16,8 +16,8 @@ type outcome struct {
 	succeeded bool           // no signal can change that any more
 }
 
-// noteOwnSignals notes a signal to end that the steward gets beside its front, as from systemd. Only the front's copy is
-// passed on, but that may come after the job has ended by its own copy. It runs beside the loop.
+// noteOwnSignals notes a signal to end that the steward gets beside its front, as from systemd. Only the front's copy
+// is passed on, but that may come after the job has ended by its own copy. It runs beside the loop.
 func (c *command) noteOwnSignals() {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, syscall.SIGTERM, syscall.SIGINT, syscall.SIGQUIT)

@@ -18,7 +18,8 @@ func (s *Stop) noteStrays(look Look) Look {
 	}
 	look = slices.Clone(look)
 	for i, p := range look {
-		look[i].stray = s.Run && p.Daemon && !p.Aside && p.PID != p.Session && !led[p.Session] && !s.dismissed[p.Session]
+		leaderless := p.PID != p.Session && !led[p.Session] && !s.dismissed[p.Session]
+		look[i].stray = s.Run && p.Daemon && !p.Aside && leaderless
 	}
 	return look
 }
