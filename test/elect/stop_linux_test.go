@@ -156,7 +156,8 @@ func TestStop_EndsWithTheTerm(t *testing.T) {
 // too, whose own orphans fail none, although they look the same.
 func TestStop_TellsStraysFromDaemons(t *testing.T) {
 	t.Parallel()
-	const stray, agent = "setsid -w sh -c 'tail -f /dev/null &'", "setsid tail -f /dev/null &"
+	const stray = "setsid -w sh -c 'tail -f /dev/null &'"
+	const agent = "setsid sh -c ': >up; exec tail -f /dev/null' & until test -e up; do sleep 0.01; done"
 	for name, c := range map[string]struct {
 		check, script string
 		code          int
