@@ -158,18 +158,22 @@ func TestStop_TellsStraysFromDaemons(t *testing.T) {
 	t.Parallel()
 	const stray = "setsid -w sh -c 'tail -f /dev/null &'"
 	const agent = "setsid sh -c ': >up; exec tail -f /dev/null' & until test -e up; do sleep 0.01; done"
+	const awaits = "until test -e left; do sleep 0.01; done; "
 	for name, c := range map[string]struct {
 		check, script string
 		code          int
 	}{
-		"a stray": {"", stray, 75}, "beside a check": {"true", stray, 75}, "of a check": {stray, agent, 0},
-		"one that ends": {"", "setsid -w sh -c '(sleep 0.1; :) &'", 0},
+		"a stray":        {"", stray, 75},
+		"one that ends":  {"", "setsid -w sh -c '(sleep 0.1; :) &'", 0},
+		"beside a check": {"true", stray, 75},
+		"of a check":     {`test -z "$VECHE_TOKEN" || { ` + stray + "; : >left; }", awaits + agent, 0},
+		"without a mark": {`bash -c 'ulimit -x unlimited; setsid -w sh -c "tail -f /dev/null &"'`, agent, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := newShell(t, 0, testbed.Options{})
 			timeout := map[bool]string{true: "1h", false: "1s"}[name == "one that ends"]
-			p := s.start(s.veche, "elect", "job", "--local", "--once", "--ttl=10m", "--stop-timeout="+timeout,
-				"--check="+c.check, "--", "sh", "-c", c.script)
+			p := s.start(s.veche, "elect", "job", "--local", "--once", "--stop-timeout="+timeout,
+				"--check="+c.check, "--check-timeout=1m", "--", "sh", "-c", c.script)
 			if p.MustExit(c.code); timeout == "1s" {
 				p.Log.Await("WARN", "outlasted the command", "tail[")
 			}

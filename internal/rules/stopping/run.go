@@ -5,6 +5,13 @@ import "slices"
 // partOfRun reports whether p may have work of a run. A daemon has said that it has none, unless it is a stray.
 func (p Process) partOfRun() bool { return (!p.Daemon || p.stray) && !p.idle() }
 
+// Begin notes the daemons that are there before the command. A health check has left them, even if it has lost its mark.
+func (s *Stop) Begin(look Look) {
+	for _, p := range look.where(func(p Process) bool { return p.Daemon }) {
+		s.exempt[p.Session] = true
+	}
+}
+
 // noteStrays returns a look in which the strays of a run are marked. Those are the daemons whose session has lost its
 // leader. They get their signal as daemons do, but the run is cut if they need one.
 //
@@ -18,7 +25,7 @@ func (s *Stop) noteStrays(look Look) Look {
 	}
 	look = slices.Clone(look)
 	for i, p := range look {
-		leaderless := p.PID != p.Session && !led[p.Session] && !s.dismissed[p.Session]
+		leaderless := p.PID != p.Session && !led[p.Session] && !s.exempt[p.Session]
 		look[i].stray = s.Run && p.Daemon && !p.Aside && leaderless
 	}
 	return look

@@ -230,6 +230,18 @@ func TestStep_TakesNoDeadLeaderForALivingOne(t *testing.T) {
 	}
 }
 
+// Goal: a daemon that is older than the command is no part of its run.
+func TestBegin_ExemptsWhatIsThereAlready(t *testing.T) {
+	all, s := parse("gate epmd:df xz:df"), New(Settings{Timeout: DefaultTimeout, Run: true})
+	s.Begin(Look{all[0].Process, all[1].Process})
+	for _, now := range []Time{sec, sec + DefaultTimeout} {
+		s.Step(now, Look{all[1].Process, all[2].Process}, Limit{})
+	}
+	if got := s.Cut().String(); got != "xz[3]" {
+		t.Errorf("the cut is %q", got)
+	}
+}
+
 // Goal: a process on which the signal has no effect gets SIGTERM before its kill, but a wrapper lasts with its server.
 func TestStep_ReplacesAnInertSignal(t *testing.T) {
 	for tree, want := range map[string]string{
