@@ -252,8 +252,10 @@ func TestStep_ReplacesAnInertSignal(t *testing.T) {
 	} {
 		scene{Timeout: DefaultTimeout, Inert: true, tree: tree, asks: []Time{sec}}.mustGive(t, tree, want)
 	}
-	lost := scene{Timeout: DefaultTimeout, Inert: true, tree: "server:h .worker", limit: Limit{sec, 3 * sec}}
-	lost.mustGive(t, "a lost term", "1s: server worker; 1s: worker*; 1s: end")
+	lost := scene{Timeout: DefaultTimeout, Inert: true, Run: true, tree: "server:h .worker", limit: Limit{sec, 3 * sec}}
+	if lost.mustGive(t, "a lost term", "1s: server worker; 1s: worker*; 1s: end").Cut() == nil {
+		t.Error("the run is not cut")
+	}
 }
 
 // Goal: the next master does not wait for what a crashed service has left.
