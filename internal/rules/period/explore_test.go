@@ -99,10 +99,10 @@ func (e *explorer) write(w world, k int, what string, amendment Amendment, then 
 }
 
 func (e *explorer) bid(w world, k int) {
-	switch a := w.actors[k]; {
-	case a.step.Action == Amend:
+	switch a := w.actors[k]; a.step.Action {
+	case Amend:
 		e.write(w, k, "amends", a.step.Amendment, e.saw)
-	case a.step.Action == Read:
+	case Read:
 		e.visit(w, k, "reads", e.saw)
 	default: // a term is over once its start has ended, and may be so before
 		e.visit(w, k, "finds a term over", func(w *world, a *actor) { e.follow(a, a.bidder.Inspected(true)) })
