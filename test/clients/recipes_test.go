@@ -11,11 +11,11 @@ import (
 )
 
 // recipes runs the blocks of docs/elect/recipes.md as they are printed there, and the unit test of docs/elect/go.md.
-// Those on fencing, transactions and Celery have tests of their own, and the crontab line is run by test/postgres.
+// Those on fencing, transactions and Celery have tests of their own, and the crontab lines are run by test/postgres.
 func (p project) recipes(t *testing.T) {
-	b := p.blocks(t, "../../docs/elect/recipes.md", 14)
+	b := p.blocks(t, "../../docs/elect/recipes.md", 16)
 	lockCommand, lockProgram := b[0], b[1]
-	serve, resolve, follow, put, worker, route := b[8], b[9], b[10], b[11], b[12], b[13]
+	serve, resolve, follow, put, worker, route := b[9], b[10], b[11], b[12], b[13], b[14]
 	usual := p
 	p.ttl = "30s" // so that a stall of the machine ends no term
 	// Both commands run until they get a line.
