@@ -5,7 +5,8 @@ cache=${XDG_CACHE_HOME:-$HOME/.cache}/veche-ci
 export kubernetes=$cache/kubernetes-1.34 linter=$cache/golangci-lint-2.16.0 gotestsum=$cache/gotestsum-1.13.0
 export ruff=$cache/ruff-0.16.9 actionlint=$cache/actionlint-1.7.12 nodejs=$cache/nodejs-26
 # For make test-runtimes. Each name lists packages and their versions. Debian has the oldest Erlang and Elixir.
-export OLDEST_PYTHON=$cache/python-3.9.23-gevent-25.5.1 NEWEST_PYTHON=$cache/python-3.15.1
+export OLDEST_PYTHON=$cache/python-3.9.23-anyio-4.10.0-asgiref-3.9.1-gevent-25.5.1
+export NEWEST_PYTHON=$cache/python-3.15.1-anyio-4.15.1-asgiref-3.11.1
 export NEWEST_BEAM=$cache/erlang-29.0.1-elixir-1.19.5
 export PATH="$linter/bin:$gotestsum/bin:$PATH:$kubernetes/bin:$ruff/bin:$actionlint/bin:$nodejs/bin"
 
@@ -50,6 +51,7 @@ release_tools() {
   imports 'tooz, fixtures, testtools' || missing+=(python3-tooz python3-fixtures python3-testtools)
   imports 'setuptools, pip, ensurepip, wheel' || missing+=(python3-{pip,venv,setuptools,wheel})
   imports 'fastapi, uvicorn' || missing+=(python3-fastapi python3-uvicorn)
+  imports 'asgiref, apscheduler' || missing+=(python3-asgiref python3-apscheduler)
   imports 'joblib, uvloop' || missing+=(python3-joblib python3-uvloop)
   imports 'pytest' || missing+=(python3-pytest)
   imports 'psycopg2' || missing+=(python3-psycopg2)

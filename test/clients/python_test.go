@@ -60,7 +60,7 @@ func TestPython_Installed(t *testing.T) {
 	})
 	for _, file := range []string{
 		"test_locks.py", "test_local.py", "test_fork.py", "test_popen.py", "test_jobs.py", "test_log.py",
-		"test_gevent.py", "test_uwsgi.py", "test_overdue.py", "test_threads.py",
+		"test_gevent.py", "test_uwsgi.py", "test_overdue.py", "test_threads.py", "test_pools.py",
 	} {
 		t.Run(file, func(t *testing.T) {
 			tests, err := filepath.Abs(pythonPackage + "/tests/" + file)

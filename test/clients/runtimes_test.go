@@ -23,10 +23,10 @@ var (
 
 // These programs print the name of their installation.
 const (
-	pythonVersions = `import importlib.util, platform
+	pythonVersions = `import importlib.metadata, importlib.util, platform
 print("python-" + platform.python_version(), end="")
-if importlib.util.find_spec("gevent"):
-	print("-gevent-" + __import__("gevent").__version__, end="")`
+for name in filter(importlib.util.find_spec, ["anyio", "asgiref", "gevent"]):
+	print(f"-{name}-{importlib.metadata.version(name)}", end="")`
 	beamVersions = `otp = File.read!(Path.join([:code.root_dir(), "releases", System.otp_release(), "OTP_VERSION"]))
 IO.write("erlang-#{String.trim(otp)}-elixir-#{System.version()}")`
 )

@@ -250,24 +250,23 @@ class Abandoned(Loop):
             self.play(main())
 
     def test_other_calls_are_left_alone(self) -> None:
-        """Goal: no lock waits for background calls, another executor, or a cancelled lookup of a name."""
-        background, apart, lookup, late = Step(), Step(), Step(), []
+        """Goal: no lock waits for background calls, or a cancelled lookup of a name."""
+        background, lookup, late = Step(), Step(), []
 
         async def main() -> None:
             loop = asyncio.get_running_loop()
             loop.set_default_executor(ThreadPoolExecutor(2))
             async with steward.lock(self.name):
                 calls = [loop.run_in_executor(None, background)]
-                await abandon(loop.run_in_executor(pool, apart), apart.began)
                 with mock.patch.object(socket, "getaddrinfo", lookup):
                     await abandon(loop.run_in_executor(None, socket.getaddrinfo), lookup.began)
                 calls.append(loop.run_in_executor(None, late.append, "called"))
             self.await_free()
-            for step in (background, apart, lookup):
+            for step in (background, lookup):
                 step.finish.set()
             await asyncio.gather(*calls)
 
-        with start(ttl=600) as steward, ThreadPoolExecutor() as pool:
+        with start(ttl=600) as steward:
             self.play(main())
         self.assertEqual(late, ["called"])
 

@@ -6,7 +6,7 @@ from signal import SIGINT, SIGTERM
 
 from ._errors import Closed
 
-STOPPED, DECLINED = ("stopped",), ("declined",)
+FINISHED, STOPPED, DECLINED = ("finished",), ("stopped",), ("declined",)
 
 # What the handlers of signals commonly pass to sys.exit.
 _PLANNED_CODES = (None, 0, SIGTERM, 128 + SIGTERM, 128 + SIGINT)
@@ -15,7 +15,7 @@ _PLANNED_CODES = (None, 0, SIGTERM, 128 + SIGTERM, 128 + SIGINT)
 def of_block(error: object) -> tuple[str, ...]:
     """Return the reason for what has left a block. An exception's text is left out, as it may be secret."""
     if error is None:
-        return ("finished",)
+        return FINISHED
     if isinstance(error, SystemExit):
         planned = error.code in _PLANNED_CODES
     else:  # interrupts and cancellations are no Exception
