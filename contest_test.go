@@ -1,6 +1,7 @@
 package veche
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -11,17 +12,45 @@ import (
 // contest is a cluster whose members all lead if they can. It fails the test if two do so at once.
 type contest struct {
 	*cluster
-	frozen atomic.Pointer[string]
-	looks  int
+	frozen  atomic.Pointer[string]
+	overdue atomic.Int64 // calls of Config.Overdue
+	looks   int
+	dirs    map[string]string                 // of the members that were added later
+	signal  map[string]func() context.Context // ends the context of a member's Lead, and returns it
 
-	mu     sync.Mutex // guards: all below
-	terms  map[string]Term
-	jobs   []string // that run
-	tokens []uint64
+	mu      sync.Mutex            // guards: all below
+	conduct func(job int) conduct // chooses what each job does, from job 0 on; if it is nil, all are prompt
+	lenient bool                  // a fault lasts, so a job whose context has ended may be overlapped
+	terms   map[string]Term
+	runs    []*run // the jobs that have not returned
+	tokens  []uint64
+}
+
+// A run is one job, with its context.
+type run struct {
+	context.Context
+	name string
+	node *Node
+	term Term
+
+	// Guarded by contest.mu:
+	ended   time.Time // when the context did
+	excused bool      // another job may overlap it at any time
+}
+
+// A conduct is the body of a job.
+type conduct func(*run)
+
+func prompt(r *run) { <-r.Done() }
+
+// slow returns a job that needs some time after its context has ended.
+func slow(d time.Duration) conduct {
+	return func(r *run) { <-r.Done(); <-time.After(d) }
 }
 
 func newContest(w *cluster, cfg Config) *contest {
-	c := &contest{cluster: w, terms: map[string]Term{}}
+	c := &contest{cluster: w, terms: map[string]Term{}, dirs: map[string]string{}}
+	c.signal = map[string]func() context.Context{}
 	for name := range w.Peers {
 		c.enter(name, cfg)
 	}
@@ -30,31 +59,71 @@ func newContest(w *cluster, cfg Config) *contest {
 
 // enter opens a member, and has it call Lead.
 func (c *contest) enter(name string, cfg Config) {
-	n, ctx := c.Open(name, &list{}, cfg), c.T.Context()
+	c.excuse(name) // its earlier process has ended
+	cfg.Overdue = func() { c.overdue.Add(1) }
+	c.lead(name, c.OpenIn(cmp.Or(c.dirs[name], "data"), name, c.Peers, &list{}, cfg))
+}
+
+// lead has a member call Lead, with a context that c.signal[name] ends.
+func (c *contest) lead(name string, n *Node) {
+	ctx, cancel := context.WithCancel(c.T.Context())
+	c.signal[name] = func() context.Context { cancel(); return ctx }
 	c.Tasks.Go(func() {
-		_ = n.Lead(ctx, func(ctx context.Context, term Term) error { return c.job(ctx, name, term) })
+		_ = n.Lead(ctx, func(ctx context.Context, term Term) error {
+			c.job(&run{Context: ctx, name: name, node: n, term: term})
+			return nil
+		})
 	})
 }
 
-// job notes that it runs until its context ends.
-func (c *contest) job(ctx context.Context, name string, term Term) error {
+// job runs a job, and checks that it overlaps none that is owed more time.
+func (c *contest) job(r *run) {
 	c.mu.Lock()
-	c.terms[name] = term
-	c.tokens = append(c.tokens, term.Token())
-	others := slices.DeleteFunc(slices.Clone(c.jobs), func(o string) bool {
-		f := c.frozen.Load()
-		return f != nil && o == *f // it cannot know
-	})
-	if len(others) > 0 {
-		c.T.Errorf("the job of %s begins while that of %v runs", name, others)
+	c.terms[r.name], c.tokens = r.term, append(c.tokens, r.term.Token())
+	for _, o := range c.runs {
+		frozen := c.frozen.Load()
+		switch {
+		case o.excused, c.lenient && !o.ended.IsZero():
+		case frozen != nil && o.name == *frozen: // it cannot know
+		case !o.ended.IsZero() && time.Since(o.ended) >= 8*time.Second:
+		default:
+			c.T.Errorf("the job of %s begins while that of %s runs, whose context ended at %v", r.name, o.name, o.ended)
+		}
 	}
-	c.jobs = append(c.jobs, name)
+	c.runs = append(c.runs, r)
+	conduct := prompt
+	if c.conduct != nil {
+		conduct = c.conduct(len(c.tokens) - 1)
+	}
 	c.mu.Unlock()
-	<-ctx.Done()
+	context.AfterFunc(r, func() { c.with(func() { r.ended = time.Now() }) })
+	conduct(r)
+	c.with(func() { c.runs = slices.DeleteFunc(c.runs, func(o *run) bool { return o == r }) })
+}
+
+func (c *contest) with(f func()) {
 	c.mu.Lock()
-	c.jobs = slices.DeleteFunc(c.jobs, func(o string) bool { return o == name })
-	c.mu.Unlock()
-	return nil
+	defer c.mu.Unlock()
+	f()
+}
+
+// excuse lets other jobs overlap those that run on a member now.
+func (c *contest) excuse(name string) {
+	c.with(func() {
+		for _, r := range c.runs {
+			r.excused = r.excused || r.name == name
+		}
+	})
+}
+
+// running returns the job that runs in a node, or nil.
+func (c *contest) running(n *Node) (r *run) {
+	c.with(func() {
+		if k := slices.IndexFunc(c.runs, func(r *run) bool { return r.node == n }); k >= 0 {
+			r = c.runs[k]
+		}
+	})
+	return r
 }
 
 // valid returns the members whose terms are valid now. Those of a frozen one are not asked: it

@@ -45,6 +45,23 @@ func TestTermStart_ProgramsEndWithTheJob(t *testing.T) {
 	}
 }
 
+// Goal: a job that only waits for its program holds up no planned stop.
+func TestTermStart_ProgramEndsAtAPlannedStop(t *testing.T) {
+	w := bed.Real(t, "a")
+	n, started := openSole(w, Config{}), make(chan error, 1)
+	w.Tasks.Go(func() {
+		_ = n.Lead(t.Context(), func(_ context.Context, term Term) error {
+			cmd := exec.Command("sleep", "600")
+			started <- term.Start(cmd)
+			return cmd.Wait()
+		})
+	})
+	succeed(t, <-started, n.Close(t.Context()))
+	if strings.Contains(w.Logs(), "waits no longer") {
+		t.Error("Close has waited for the job in vain")
+	}
+}
+
 // Goal: a program ends before its term does, although the job ignores its context. Method: the leader is
 // cut off in virtual time, which stands still while the job waits for the program.
 func TestTermStart_ProgramEndsWithTheLease(t *testing.T) {

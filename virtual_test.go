@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -275,6 +276,26 @@ func (f *fragile) Apply(e Entry) (any, error) {
 		return nil, nil
 	}
 	return f.list.Apply(e)
+}
+
+// Goal: a member that waits before a command says to restart it, and a mended program then applies the command.
+func TestNode_MendedProgramAppliesWhatKilled(t *testing.T) {
+	bed.Virtual(t, "a", func(t *testing.T, w *cluster) {
+		var err error
+		for start := 0; !errors.As(err, new(*HeldError)) && start < 10; start++ {
+			n := w.Open("a", &fragile{die: w.Member("a").Kill}, Config{Found: true})
+			_, err = n.Propose(t.Context(), []byte("poison"))
+		}
+		for _, text := range []string{fmt.Sprint(err), w.Nodes["a"].Status().Problem} {
+			if !strings.Contains(text, "restart it") {
+				t.Errorf("the member says %q", text)
+			}
+		}
+		mended := &list{}
+		if err := w.Open("a", mended, Config{}).Read(t.Context(), func() {}); err != nil || len(mended.all) == 0 {
+			t.Errorf("the mended program has %q, %v", mended.all, err)
+		}
+	})
 }
 
 // Goal: a command that kills the process is skipped on request, and the rest remains. Method:

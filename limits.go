@@ -1,0 +1,11 @@
+package veche
+
+import "time"
+
+// idleMax limits the pause between two looks for a leader that runs no job. The election timeout may have grown to
+// 10 s after a fault, and five of those would be too long without a job.
+const idleMax = 3 * time.Second
+
+// jobEndMax is how long a job may take to return after its term has ended. A planned stop waits that long, and then
+// the job counts as hung. It leaves time for the rest of Close within the 10 s that Docker allows.
+const jobEndMax = 8 * time.Second
