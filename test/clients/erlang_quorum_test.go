@@ -8,20 +8,26 @@ import (
 	"testing"
 )
 
-// Goal: with the setting nodes, no order of planned stops costs a tenant or a single singleton its state, and a stop
-// that leaves a quorum ends no singleton of another node. Method: each node has a singleton that no other can run.
+// Goal: with the setting nodes or peers, no order of planned stops costs a tenant or a single singleton its state, and a
+// stop that leaves a quorum ends no singleton of another node. Method: each node has a singleton that no other can run.
 func TestErlang_QuorumLeavesLast(t *testing.T) {
 	t.Parallel()
 	ebin := compileProbe(t, erlangApp)
 	for name, test := range map[string]func(*voters){
 		"in turn": (*voters).inTurn, "restart": (*voters).restart, "slow endpoint": (*voters).slowEndpoint,
 		"endless job": (*voters).endlessJob, "shrink": (*voters).shrink, "crash loop": (*voters).crashLoop,
+		"peers restart": (*voters).restart, "peers apart": (*voters).apart,
 	} {
 		t.Run(name, func(t *testing.T) {
 			v := &voters{setNodes: newSetNodes(t, ebin, ""), ports: freePorts(t, "a", "b", "c"), list: "a b c"}
 			v.nodes = map[string]*erlangShell{}
+			if strings.HasPrefix(name, "peers") {
+				v.peers, v.unconnected = listedPeers(t), map[string]bool{"c": name == "peers apart"}
+			}
 			v.boot("a", "b", "c")
-			v.nodes["a"].is(`veche_tenant:count_all(60)`, "[1]")
+			if !v.unconnected["c"] {
+				v.nodes["a"].is(`veche_tenant:count_all(60)`, "[1]")
+			}
 			test(v)
 			v.mustNeverOverlap()
 		})
@@ -33,6 +39,8 @@ type voters struct {
 	setNodes
 	ports, list string
 	nodes       map[string]*erlangShell
+	peers       string          // the setting, if it replaces nodes
+	unconnected map[string]bool // those that the test does not connect then
 }
 
 // voterApplication starts that application. Its own singleton saves under a lock, after the milliseconds in the
@@ -49,16 +57,24 @@ const voterApplication = `AtStop = fun(Id, Fun) ->
 	ok = application:load({application, demo, [{mod, {veche_tree_tests, Children}}]}), ok = application:start(demo),
 	{ok, Own} = veche:await(node(), infinity), ok`
 
-func (v *voters) settings() string {
+func (v *voters) settings(name string) string {
+	if v.peers != "" {
+		return v.peers + dataDir(name) + ", {ttl, 10000}"
+	}
 	return fmt.Sprintf("{nodes, [%s@localhost]}, {port, %s}, {ttl, 10000}",
 		strings.ReplaceAll(v.list, " ", "@localhost, "), v.ports)
 }
 
 func (v *voters) boot(names ...string) {
 	for _, name := range names {
-		v.nodes[name] = v.node(name, v.ebin, v.settings(), "-connect_all false")
+		v.nodes[name] = v.node(name, v.ebin, v.settings(name), "-connect_all false")
 	}
 	for _, name := range names {
+		for other, n := range v.nodes {
+			if v.peers != "" && !v.unconnected[name] && !v.unconnected[other] {
+				v.nodes[name].is("net_adm:ping("+n.name+")", "pong")
+			}
+		}
 		v.nodes[name].until(`veche:ready() =:= ok`)
 		v.nodes[name].is(voterApplication, "ok")
 	}
@@ -94,6 +110,15 @@ func (v *voters) restart() {
 	v.boot("b")
 	v.nodes["c"].is(`{ok, Next} = veche:await(node(), infinity), Next =/= Own`, "true")
 	v.mustBeSaved("c")
+}
+
+// apart restarts two peers in turn, which have never met the third. To them, that is like a plain veche elect.
+func (v *voters) apart() {
+	for name, other := range map[string]string{"a": "b", "b": "a"} {
+		v.nodes[name].until(`veche_app:others() -- [` + other + `@localhost] =:= [<<"c">>]`)
+		v.stopAlone(name)
+		v.boot(name)
+	}
 }
 
 // slowEndpoint stops all nodes together. The last child of c ends only when the others have gone.
@@ -135,7 +160,7 @@ func (v *voters) crashLoop() {
 	v.stopAlone("c")
 	v.nodes["b"].is(`erlang:set_cookie(c@localhost, other)`, "true")
 	for range 2 {
-		c := v.node("c", v.ebin, v.settings(), "-connect_all false")
+		c := v.node("c", v.ebin, v.settings("c"), "-connect_all false")
 		c.until(`nodes() =:= [a@localhost]`)
 		v.nodes["c"] = c
 		v.stopAlone("c")

@@ -1,8 +1,11 @@
 %% @private
-%% @doc Lets a voter of the setting `nodes' stop without taking the quorum from singletons that have yet to save.
+%% @doc Lets a voter stop without taking the quorum from singletons that have yet to save.
 %%
 %% A voter asks the others only after its own origin says `drained'. So of voters that stop together, each one that the
 %% quorum depends on sees that.
+%%
+%% A voter of the setting `peers' that a node has never met may be another program, or lack a connection. So it counts
+%% as staying.
 -module(veche_farewell).
 
 -export([bid/1, rest/2, is_needed/3]).
@@ -15,10 +18,10 @@
 -type survey() :: #{node() => veche_origin:t()}.
 
 %% @doc If the quorum leaves with this voter, has the other nodes end their jobs in good order, and waits for that.
--spec bid(Others :: [node()]) -> ok.
+-spec bid(Others :: [veche_origin:voter()]) -> ok.
 bid(Others) ->
     Voters = survey(Others),
-    case has_quorum([node() | Others], Voters) of
+    case 2 * staying(Others, Voters) > 1 + length(Others) of
         true ->
             ok;
         false ->
@@ -42,16 +45,16 @@ rest(Voter, Until) ->
 
 %% @doc Returns whether the quorum leaves with a voter, by this node's list and survey. The voter itself may have an
 %% older list, or may not reach all that stay.
--spec is_needed(Voter :: node(), Voters :: [node()], survey()) -> boolean().
+-spec is_needed(Voter :: node(), Voters :: [veche_origin:voter()], survey()) -> boolean().
 is_needed(Voter, Voters, Survey) ->
-    lists:member(Voter, Voters) andalso not has_quorum(Voters, maps:remove(Voter, Survey)).
+    Unmet = [Name || Name <- Voters, is_binary(Name)],
+    lists:member(Voter, Voters) andalso 2 * (staying(Voters -- [Voter], Survey) + length(Unmet)) =< length(Voters).
 
--spec has_quorum([node()], survey()) -> boolean().
-has_quorum(Voters, Survey) ->
-    Staying = [Origin || Origin <- maps:values(maps:with(Voters, Survey)), not is_map_key(drained, Origin)],
-    2 * length(Staying) > length(Voters).
+-spec staying([veche_origin:voter()], survey()) -> non_neg_integer().
+staying(Voters, Survey) ->
+    length([Origin || Origin <- maps:values(maps:with(Voters, Survey)), not is_map_key(drained, Origin)]).
 
--spec survey([node()]) -> survey().
+-spec survey([veche_origin:voter()]) -> survey().
 survey(Nodes) ->
     Connected = [Node || Node <- Nodes, lists:member(Node, nodes(connected))],
     maps:from_list([{Node, Origin} || {Node, {ok, #{} = Origin}} <- ask(Connected, {veche_origin, own, []}, ?ASK_MS)]).

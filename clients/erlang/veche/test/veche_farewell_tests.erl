@@ -15,7 +15,9 @@ quorum_is_counted_by_the_own_list_test() ->
             {five_with_one_down, [a, b, c, d, e], [a, b, d], [], false},
             {only_voters_count, [a, b, c], [a, guest], [], true},
             {the_voter_has_started_again, [a, b, c], [a, c], [], true},
-            {the_voter_has_left_the_list, [a, b], [a], [], false}
+            {the_voter_has_left_the_list, [a, b], [a], [], false},
+            {a_peer_was_never_met, [a, <<"b">>, c], [a], [], false},
+            {five_peers_with_two_down, [a, <<"b">>, c, d, e], [a], [], true}
         ]
     ].
 
