@@ -43,7 +43,7 @@ func TestErlang_Sets(t *testing.T) {
 			"hand-over": setNodes.handOver, "balance": setNodes.balance, "crash": setNodes.crash,
 			"thaw": setNodes.thaw, "unconnected": setNodes.unconnected, "too large": setNodes.tooLarge,
 			"unreadable": setNodes.unreadable, "sick": setNodes.sick, "all sick": setNodes.allSick,
-			"calls in a stop": setNodes.callsInAStop,
+			"calls in a stop": setNodes.callsInAStop, "readiness": setNodes.readiness,
 		} {
 			t.Run(kind+"/"+name, func(t *testing.T) { test(newSetNodes(t, ebin, start(t).erlangSetting())) })
 		}
@@ -201,6 +201,25 @@ func (e setNodes) allSick() {
 	a.until(`length(maps:get(elections, veche:status())) =:= 16`)
 	a.is(`persistent_term:erase(reads), veche_tenant:count_all(100)`, "[2]")
 	a.is(`Own =/= [] andalso lists:all(fun erlang:is_process_alive/1, Own)`, "true")
+}
+
+// readiness has the function keys fail in a first deploy, then on a new node, and then on one that was ready. Only the
+// new node is not ready, unless it stands by.
+func (e setNodes) readiness() {
+	const keys = "keys => fun() -> persistent_term:get(table) end"
+	a := e.run("a", keys)
+	a.printed("the keys of tenants cannot be read")
+	a.until(`veche:ready() =:= ok`)
+	a.is(`persistent_term:put(table, [1]), veche_tenant:count_all(1)`, "[1]")
+
+	b := e.run("b", keys)
+	b.until(`veche:ready(1000) =:= {error, <<"the function keys of the set tenants has not returned a list yet">>}`)
+	b.is(`veche_tenant:stop(), veche:ready(60000)`, "ok")
+	b.is(`veche_tenant:run(#{`+keys+`}), timer:apply_after(500, persistent_term, put, [table, [1]]),
+		{veche:ready(60000), persistent_term:get(table)}`, "{ok,[1]}")
+
+	b.is(`persistent_term:erase(table), veche_tenant:stop(), veche_tenant:run(#{`+keys+`}), veche:ready(60000)`, "ok")
+	e.run("c", keys+", standby => true").is(`veche:ready(60000)`, "ok")
 }
 
 // callsInAStop has two nodes stop together, while a tenant of each is in a request. That calls a neighbor of the other
