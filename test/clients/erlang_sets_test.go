@@ -21,7 +21,7 @@ func TestErlang_SetScenes(t *testing.T) {
 	for module, scenes := range map[string]string{
 		"veche_set_scenes":     "pool table again broken idle unknown once names forms",
 		"veche_closing_scenes": "neighbors goodbyes late plain slow_save nested loss thaw",
-		"veche_key_scenes":     "casts crossing dropped overloaded vacant stuck",
+		"veche_key_scenes":     "casts crossing dropped overloaded vacant stuck moving",
 	} {
 		for scene := range strings.FieldsSeq(scenes) {
 			t.Run(scene, func(t *testing.T) {

@@ -1,7 +1,7 @@
 %% @doc Scenes with casts, and with keys that have no process, for `veche_set_scenes:play/2'.
 -module(veche_key_scenes).
 
--export([casts/0, crossing/0, dropped/0, overloaded/0, vacant/0, stuck/0]).
+-export([casts/0, crossing/0, dropped/0, overloaded/0, vacant/0, stuck/0, moving/0]).
 
 -include("veche_test.hrl").
 
@@ -140,6 +140,22 @@ stuck() ->
     Living = fun() -> lists:filter(fun erlang:is_process_alive/1, Hung) end,
     [await(Key) || Key <- Keys],
     ?assertEqual([[], [], []], [veche:call({tenants, Key}, Living, ?HANG) || Key <- Keys]).
+
+%% Goal: while a hung child delays the move of its shard, running/1 lists the other shards, and keys/1 no part of its
+%% list. Without any shard, running/1 fails too.
+-spec moving() -> ok.
+moving() ->
+    {[Hung | _], [Sound | _]} = {keys_of(1), keys_of(2)},
+    Linger = lingerer(self()),
+    Work = fun(What, Key) -> Key =:= Hung andalso Linger(What, Key) end,
+    run(#{keys => fun() -> [Hung, Sound] end}, #{shutdown => ?HOUR}, Work),
+    [Old, _] = [await(Key) || Key <- [Hung, Sound]],
+    ok = veche:resign({tenants, Hung}),
+    ?await({stopping, Old}),
+    ?assertEqual({{ok, [{Sound, node()}]}, {error, timeout}}, {veche:running(tenants), veche:keys(tenants)}),
+    spawn_link(fun veche_tenant:stop/0),
+    until(fun() -> veche_tenant:shards(tenants) =:= 0 end),
+    ?assertEqual({error, timeout}, veche:running(tenants)).
 
 reported(Left) when Left =< 0 -> Left;
 reported(Left) -> reported(Left - map_get(keys, ?await(#{event := keys_stuck}))).
