@@ -20,7 +20,7 @@ func TestErlang_SetScenes(t *testing.T) {
 	ebin := compileProbe(t, erlangApp)
 	for module, scenes := range map[string]string{
 		"veche_set_scenes":     "pool table again broken idle unknown once names forms",
-		"veche_closing_scenes": "neighbors goodbyes late plain slow_save nested loss thaw",
+		"veche_closing_scenes": "neighbors goodbyes late plain slow_save nested loss thaw singles",
 		"veche_key_scenes":     "casts crossing dropped overloaded vacant stuck moving",
 	} {
 		for scene := range strings.FieldsSeq(scenes) {

@@ -1,7 +1,7 @@
 %% @doc Scenes in which shards end while their children call, for `veche_set_scenes:play/2'.
 -module(veche_closing_scenes).
 
--export([neighbors/0, goodbyes/0, late/0, plain/0, slow_save/0, nested/0, loss/0, thaw/0]).
+-export([neighbors/0, goodbyes/0, late/0, plain/0, slow_save/0, nested/0, loss/0, thaw/0, singles/0]).
 
 -include("veche_test.hrl").
 
@@ -172,6 +172,44 @@ thaw() ->
     erlang:resume_process(Keeper),
     veche_keeper:end_term(Keeper, Term, expired),
     ?assertEqual(killed, veche_trees:reason(Child)).
+
+%% Goal: a singleton outside a set gives up the wait for a master in time to save, and so does a worker below one. Both
+%% keep their whole time for a request that is being served, and for any call from terminate/2.
+%% Method: the others are served only after the first has given up, whose shutdown time is longer than theirs.
+-spec singles() -> ok.
+singles() ->
+    Scene = self(),
+    Echo = fun() -> served end,
+    Work = fun
+        (stop, {_, saving} = Name) ->
+            self() ! {'EXIT', Scene, shutdown}, % as from a linked helper
+            Scene ! {saved, Name, veche:call(late, Echo, ?HANG)};
+        (stop, Name) ->
+            Scene ! {saved, Name, get(result)};
+        (start, _Name) ->
+            ok
+    end,
+    Start = fun(Name, Shutdown) ->
+        Spec = (veche_set_scenes:spec(Name, Work))#{shutdown => Shutdown},
+        Named = Spec#{start := {gen_server, start_link, [{via, veche, Name}, veche_set_scenes, {Name, Work}, []]}},
+        Child = hd([veche_trees:supervisor([Named]) || {worker, _} <- [Name]] ++ [Spec]),
+        {ok, _} = veche_trees:start_child(Name, Child),
+        element(2, {ok, _} = veche:await(Name, ?HANG))
+    end,
+    Call = fun(Name, Shutdown, Callee, Request) ->
+        Start(Name, Shutdown),
+        ok = veche:cast(Name, fun() -> put(result, veche:call(Callee, Request, ?HANG)) end)
+    end,
+    Busy = [Start({callee, Kind}, 0) || Kind <- [child, worker]],
+    [Call({Kind, busy}, 18000, {callee, Kind}, fun() -> ?await(go), served end) || Kind <- [child, worker]],
+    [Start({Kind, saving}, 18000) || Kind <- [child, worker]],
+    [Call({Kind, orphan}, 20000, nobody, Echo) || Kind <- [child, worker]],
+    [ok = veche:resign({Kind, Role}) || Role <- [busy, saving, orphan], Kind <- [child, worker]],
+    [?await({saved, {Kind, orphan}, undefined}) || Kind <- [child, worker]],
+    [Callee ! go || Callee <- Busy],
+    Start(late, 0),
+    [?await({saved, {Kind, Role}, served}) || Role <- [busy, saving], Kind <- [child, worker]],
+    ok.
 
 saver() ->
     Scene = self(),
