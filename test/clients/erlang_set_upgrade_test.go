@@ -13,7 +13,7 @@ import (
 )
 
 // Goal: a set rolls from the last release and back. No tenant runs twice, no key or state is lost, and no node's
-// stop ends a singleton of another. The old nodes have the old program too.
+// stop ends a singleton of another. Casts go in both directions. The old nodes have the old program too.
 func TestErlang_SetRollsFromTheRelease(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -30,8 +30,11 @@ func TestErlang_SetRollsFromTheRelease(t *testing.T) {
 			t.Errorf("the log is:\n%s", log)
 		}
 	})
+	for name, test := range remoteCasts {
+		t.Run("old master/"+name, func(t *testing.T) { test(startPair(t, old, today)) })
+	}
 	for kind, options := range map[string]string{
-		"store": "", "nodes": "", "store with keys": "keys => fun() -> Keys end",
+		"store": "", "nodes": "", "store with keys": "keys => fun() -> Keys end", "on demand": "on_demand => true",
 	} {
 		t.Run(kind, func(t *testing.T) {
 			d := setDeploy{newSetNodes(t, today, listedNodes(t)), options, map[string]*erlangShell{}}
@@ -59,6 +62,7 @@ func (d setDeploy) roll(old, today version) {
 	countAt := func(name string) {
 		count++
 		d.nodes[name].is(`veche_tenant:count_all(100)`, fmt.Sprint([]int{count}))
+		d.castFromAll()
 	}
 	countAt("a")
 	for _, v := range []version{today, old} {
@@ -69,6 +73,15 @@ func (d setDeploy) roll(old, today version) {
 		d.nodes["b"].until(`veche:keys(tenants) =:= {ok, Keys}`)
 	}
 	d.mustNeverOverlap()
+}
+
+// castFromAll waits until the shards rest, since an old sender may lose a cast at a move.
+func (d setDeploy) castFromAll() {
+	d.nodes["a"].until(`lists:sort([N || {ok, N} <- erpc:multicall([node() | nodes()], veche_tenant, shards, [tenants])])
+		=:= [10, 11, 11]`)
+	for _, n := range d.nodes {
+		n.is(`veche_tenant:cast_all(100)`, "ok")
+	}
 }
 
 // replace stops some nodes if they run, and starts them with a version.

@@ -5,7 +5,7 @@
 -module(veche_term).
 
 -export([clock/0, new/4, local/2, name/1, token/1, deadline/1, grace/1, valid/1, extend/4, shorten/2, revoke/1]).
--export([promised/1, limit/1, set_limit/2, mark_call/1, last_call/1]).
+-export([promised/1, limit/1, set_limit/2, mark_call/1, last_call/1, mark_signal/1, is_signalled/1]).
 
 -export_type([t/0]).
 
@@ -19,7 +19,7 @@
     token :: veche:token(),
     grace :: non_neg_integer(),
     %% The deadline, when a request was last announced, the deadline without a revocation,
-    %% the time that was given to `local/2' or 0, and the limit.
+    %% the time that was given to `local/2' or 0, the limit, and 1 once the child is told to stop.
     deadline :: atomics:atomics_ref()
 }).
 
@@ -31,7 +31,7 @@ clock() ->
 
 -spec new(binary(), veche:token(), integer(), non_neg_integer()) -> t().
 new(Name, Token, Deadline, Grace) ->
-    Cell = atomics:new(5, [{signed, true}]),
+    Cell = atomics:new(6, [{signed, true}]),
     atomics:put(Cell, 1, Deadline),
     atomics:put(Cell, 2, ?OVER),
     atomics:put(Cell, 3, Deadline),
@@ -116,3 +116,10 @@ mark_call(#term{deadline = Cell}) ->
 
 -spec last_call(t()) -> integer().
 last_call(#term{deadline = Cell}) -> atomics:get(Cell, 2).
+
+%% @doc Records that the child is about to get the signal `shutdown'.
+-spec mark_signal(t()) -> ok.
+mark_signal(#term{deadline = Cell}) -> atomics:put(Cell, 6, 1).
+
+-spec is_signalled(t()) -> boolean().
+is_signalled(#term{deadline = Cell}) -> atomics:get(Cell, 6) =:= 1.

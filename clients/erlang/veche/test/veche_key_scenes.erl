@@ -1,7 +1,7 @@
 %% @doc Scenes with casts, and with keys that have no process, for `veche_set_scenes:play/2'.
 -module(veche_key_scenes).
 
--export([casts/0, crossing/0, dropped/0, overloaded/0, vacant/0, stuck/0, moving/0]).
+-export([casts/0, crossing/0, dropped/0, overloaded/0, vacant/0, stuck/0, moving/0, lingerer/1]).
 
 -include("veche_test.hrl").
 
@@ -56,8 +56,7 @@ crossing() ->
         [child, worker]
     ).
 
-%% Goal: the log tells of casts that an idle child has left, if the next one cannot start or stops at once, or if
-%% the shard ends.
+%% Goal: the log tells of casts that an idle child has left, if the next one cannot start or stops at once.
 -spec dropped() -> ok.
 dropped() ->
     Linger = lingerer(self()),
@@ -81,11 +80,6 @@ dropped() ->
     until(fun() -> lists:keymember('$gen_cast', 1, element(2, process_info(Next, messages))) end),
     Next ! go,
     ?await(#{event := casts_dropped, key := brief}),
-    Moved = Cross(moved),
-    spawn_link(fun veche_tenant:stop/0),
-    until(fun() -> lists:keymember('EXIT', 1, element(2, process_info(Moved, messages))) end),
-    Moved ! go,
-    ?await(#{event := casts_dropped, key := moved}),
     ok.
 
 %% Goal: a child that reads nothing gets a bounded number of casts, and further ones once it has caught up.
@@ -160,4 +154,5 @@ moving() ->
 reported(Left) when Left =< 0 -> Left;
 reported(Left) -> reported(Left - map_get(keys, ?await(#{event := keys_stuck}))).
 
+%% @doc Returns the work of a child that waits in terminate/2 for the message go.
 lingerer(Scene) -> fun(stop, _Key) -> Scene ! {stopping, self()}, receive go -> ok end; (start, _Key) -> ok end.

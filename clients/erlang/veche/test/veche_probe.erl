@@ -4,7 +4,7 @@
 
 -behaviour(gen_server).
 
--export([lead/1, lead/2, start_link/0, cast_cost/1, look_up/1, call_through/2, end_terms/3]).
+-export([lead/1, lead/2, start_link/0, cast_cost/1, look_up/1, call_through/2, hold_up_cast/2, end_terms/3]).
 -export([init/1, handle_call/3, handle_cast/2]).
 
 %% @doc Makes this node a candidate, below a supervisor that tolerates no restart.
@@ -81,6 +81,30 @@ look_up(Name) ->
 call_through(Name, Request) ->
     spawn(fun() -> io:format("called ~w: ~w~n", [Request, veche:call(Name, Request, infinity)]) end),
     ok.
+
+%% @doc Returns a suspended process that has asked for a master, has got the answer, and has yet to send its cast.
+%% So it is on a slow link. It numbers its casts, and the caller gets `{sent, N, Result}' for each.
+-spec hold_up_cast(term(), Request :: fun((pos_integer()) -> term())) -> pid().
+hold_up_cast(Name, Request) ->
+    Caller = self(),
+    Cast = fun Cast(N) ->
+        Caller ! {sent, N, veche:cast(Name, Request(N), 60000)},
+        receive
+            stop -> ok
+        after 0 -> Cast(N + 1)
+        end
+    end,
+    Sender = spawn(fun() -> Cast(1) end),
+    veche_trees:until(fun() ->
+        erlang:suspend_process(Sender),
+        timer:sleep(10),
+        case process_info(Sender, [current_function, messages]) of
+            [{_, {veche_search, first, 3}}, {_, [{_Alias, Found}]}] when Found =/= undefined -> true;
+            _ -> not erlang:resume_process(Sender)
+        end
+    end),
+    Sender ! stop,
+    Sender.
 
 %% @doc Returns the node's milliseconds of CPU for ending terms beside idle processes. `Churn' processes spawn
 %% another every millisecond meanwhile.

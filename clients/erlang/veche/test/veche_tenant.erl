@@ -4,7 +4,7 @@
 
 -behaviour(gen_server).
 
--export([run/1, stop/0, running/0, running/1, shards/1, count_all/1, spec/1]).
+-export([run/1, stop/0, running/0, running/1, shards/1, count_all/1, cast_all/1, spec/1]).
 -export([start_repo/0, start_link/1, init/1, handle_call/3, handle_cast/2, terminate/2]).
 
 %% @doc Starts the set with further options, after the sibling, below a supervisor that tolerates no restart.
@@ -51,6 +51,14 @@ count(Key) ->
     catch
         exit:{Crossed, _} when Crossed =:= shutdown; Crossed =:= noproc -> count(Key)
     end.
+
+%% @doc Casts three times to each key from 1 on, and checks that all are handled in their order.
+-spec cast_all(pos_integer()) -> ok.
+cast_all(Keys) ->
+    {Sender, Casts} = {self(), [{Key, N} || Key <- lists:seq(1, Keys), N <- [1, 2, 3]]},
+    [ok = veche:cast({tenants, Key}, fun() -> Sender ! {Key, N} end, 60000) || {Key, N} <- Casts],
+    Casts = [receive {Key, _} = Handled -> Handled end || {Key, _} <- Casts],
+    ok.
 
 -spec start_repo() -> gen_event:start_ret().
 start_repo() -> gen_event:start_link({local, repo}).
