@@ -3,8 +3,10 @@
 package faults
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
+	"iter"
 	"maps"
 	"math/rand/v2"
 	"os"
@@ -20,11 +22,12 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// Goal: a set outlasts a rolling deploy, an outage of its database, a kill, a split and a freeze. No tenant runs twice,
-// each planned stop saves its state, no call is handled twice, the nodes share the shards evenly, and added and removed
-// keys stay so.
-// Method: tenants call each other from requests and from terminate/2. Around each step, two nodes add and remove keys
-// at once. The seed picks the keys and the nodes.
+// Goal: a set outlasts a rolling deploy, a stop of all nodes, an outage of its database, a kill, a split and a freeze.
+// No tenant runs twice, no call or cast is handled twice, the nodes share the shards evenly, and added and removed keys
+// stay so. No planned stop loses a state or a cast that has returned ok, or changes the order of one sender's casts.
+// Method: tenants call each other from requests and from terminate/2, and a plain singleton calls them. All nodes cast
+// to both, and to children that keep stopping as idle. One node of the deploy stops over slow links. Around each step,
+// two nodes add and remove keys at once. The seed picks the keys and the nodes.
 // With VECHE_BENCH=1 there are 10,000 tenants, and the TTL is the default.
 func TestTeam_Tenants(t *testing.T) {
 	for kind, setUp := range map[string]func(*tenancy){
@@ -66,21 +69,21 @@ func (g *tenancy) play() {
 	g.awaitOK("fill", g.list[0])
 	g.settle("the first start", g.list)
 
-	for _, s := range g.list {
-		g.stop(s)
-		g.change(without(g.list, s))
-		g.boot(s)
-		g.awaitOK("ready", s)
+	g.deploy()
+	if g.table == "" { // with a witness, the saved states would end with the cluster
+		g.stop(g.list...)
+		g.boot(g.list...)
+		g.awaitOK("ready", g.list...)
+		g.settle("the stop of all", g.list)
 	}
-	if took := g.settle("the deploy", g.list); took > 30*time.Second {
-		testenv.TooSlow(g.t, "the shards were even %v after the deploy", took)
-	}
+	g.judge(allSaved)
+	g.judgeCasts()
 	if g.outage != nil {
 		g.outage()
 		g.change(g.list[:2])
 		g.settle("the outage", g.list)
 	}
-	saved, _ := g.judge(true)
+	saved, _ := g.judge(tenantsSaved)
 
 	killed := g.list[g.random.IntN(3)]
 	killed.signal(syscall.SIGKILL, true)
@@ -104,11 +107,32 @@ func (g *tenancy) play() {
 	g.repair()
 	g.settle("the end of the freeze", g.list)
 
-	terms, calls := g.judge(false)
-	if saved < g.count || calls["relayed"] == 0 || calls["goodbye"] == 0 {
+	terms, calls := g.judge(noneSaved)
+	if saved < g.count || calls["relayed"] == 0 || calls["goodbye"] == 0 || calls["visit"] == 0 {
 		g.t.Errorf("only %d terms have ended as planned, and these calls were handled: %v", saved, calls)
 	}
 	g.t.Logf("%d of the first terms have saved their state; %d terms in all, and these calls: %v", saved, terms, calls)
+}
+
+// deploy restarts each node. The links of one are slow while it stops, so that its casts cross its handovers.
+func (g *tenancy) deploy() {
+	far := g.list[g.random.IntN(3)]
+	for _, s := range g.list {
+		if s == far {
+			for _, other := range without(g.list, far) {
+				g.wire.set(far.num, other.num, link{delay: 35 * time.Millisecond})
+				g.wire.set(other.num, far.num, link{delay: 35 * time.Millisecond})
+			}
+		}
+		g.stop(s)
+		g.wire.clear()
+		g.change(without(g.list, s))
+		g.boot(s)
+		g.awaitOK("ready", s)
+	}
+	if took := g.settle("the deploy", g.list); took > 30*time.Second {
+		testenv.TooSlow(g.t, "the shards were even %v after the deploy", took)
+	}
 }
 
 func (g *tenancy) writeTable() {
@@ -172,30 +196,80 @@ func (g *tenancy) numbers(question string, nodes []*site) (all []int) {
 	return all
 }
 
-// judge checks the notes of each tenant, and returns how many of its runs have been followed by another, and how
-// many calls of each kind were handled. If all ends so far were planned, each run must have found the state of the
-// one before it.
-func (g *tenancy) judge(planned bool) (followed int, calls map[string]int) {
-	g.t.Helper()
-	calls = map[string]int{}
+// lines returns the complete lines of the notes.
+func (g *tenancy) lines() iter.Seq[string] {
 	text, err := os.ReadFile(g.notes)
 	g.must(err)
+	return strings.Lines(string(text[:bytes.LastIndexByte(text, '\n')+1]))
+}
+
+// judgeCasts checks that each cast that has returned ok so far is handled, and in the order of its sender.
+func (g *tenancy) judgeCasts() {
+	g.t.Helper()
+	sent, idle := map[string]bool{}, 0
+	for line := range g.lines() {
+		if words := strings.Fields(line); words[0] == "sent" {
+			sent[words[2]] = true
+		} else if words[0] == "stop" && words[2] == "idle" {
+			idle++
+		}
+	}
+	var missing map[string]bool
+	if !testenv.Await(time.Minute, time.Second, func() bool {
+		missing = maps.Clone(sent)
+		latest := map[string]int64{}
+		for line := range g.lines() {
+			if words := strings.Fields(line); words[0] == "cast" && sent[words[2]] {
+				delete(missing, words[2])
+				sender, digits := path.Split(words[2])
+				number, err := strconv.ParseInt(digits, 10, 64)
+				if g.must(err); number <= latest[sender] {
+					g.t.Fatalf("this cast was handled after that with the number %d: %s", latest[sender], line)
+				}
+				latest[sender] = number
+			}
+		}
+		return len(missing) == 0
+	}) {
+		g.t.Fatalf("these casts have returned ok, and were not handled: %q", slices.Sorted(maps.Keys(missing)))
+	}
+	if g.t.Logf("%d casts were handled, around %d idle exits", len(sent), idle); len(sent) == 0 || idle == 0 {
+		g.t.Error("that is too few")
+	}
+}
+
+// These functions report whether all ends of a key's runs have been planned. A session may stop during an outage.
+func allSaved(string) bool         { return true }
+func tenantsSaved(key string) bool { return !strings.HasPrefix(key, "session") }
+func noneSaved(string) bool        { return false }
+
+// judge checks the notes of each key, and returns how many runs of tenants have been followed by another, and how
+// many calls of each kind were handled. If all ends of a key were planned, each run must have found the state of the
+// one before it.
+func (g *tenancy) judge(planned func(key string) bool) (followed int, calls map[string]int) {
+	g.t.Helper()
+	calls = map[string]int{}
 	judges, saved, handled := map[string]*judge{}, map[string]string{}, map[string]bool{}
-	for line := range strings.Lines(string(text[:strings.LastIndexByte(string(text), '\n')+1])) {
+	for line := range g.lines() {
 		words := strings.SplitN(line, " ", 5)
+		if words[0] == "sent" {
+			continue
+		}
 		what, key, detail, valid := words[0], words[1], words[2], words[3] == "true"
 		if judges[key] == nil {
 			judges[key] = new(newJudge())
-		} else if what == "start" {
+		} else if what == "start" && tenantsSaved(key) {
 			followed++
 		}
 		switch {
-		case what == "twice", what == "call" && handled[detail]:
+		case what == "twice", (what == "call" || what == "cast") && handled[detail]:
 			g.t.Fatalf("this has happened twice: %s", line)
+		case what == "cast":
+			handled[detail] = true
 		case what == "call":
 			handled[detail] = true
 			calls[cmp.Or(strings.Trim(path.Base(detail), "-0123456789"), "direct")]++
-		case what == "start" && planned && saved[key] != "" && saved[key] != detail:
+		case what == "start" && planned(key) && saved[key] != "" && saved[key] != detail:
 			g.t.Fatalf("the tenant %s has found the state %s instead of %s", key, detail, saved[key])
 		case what == "start":
 			saved[key] = "one that was not saved"
