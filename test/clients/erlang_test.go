@@ -139,6 +139,40 @@ func TestErlang_ReadmeWithRebar(t *testing.T) {
 		{error, {{fatal, Text}, _}} = application:start(veche), string:prefix(Text, "--tls") =/= nomatch`, "true")
 }
 
+// Goal: the README's gate for a deploy passes only after the release has booted, and while it has a quorum.
+// Method: the application starts when the file go exists. The second of two voters is a plain node.
+func TestErlang_ReadmeGatesADeploy(t *testing.T) {
+	t.Parallel()
+	p, ebin := newErlangProject(t), compileProbe(t, erlangApp)
+	settings := `{nodes, [a@localhost, b@localhost]}, {port, ` + freePorts(t, "a", "b") + `}`
+	must(t, os.CopyFS(filepath.Join(p.dir, "lib/veche/ebin"), os.DirFS(ebin)))
+	p.write(map[string]string{
+		"rebar.config":      `{relx, [{release, {demo, "1"}, [demo]}, {mode, minimal}]}.`,
+		"config/sys.config": `[{veche, [` + settings + `]}].`,
+		"config/vm.args":    "-sname a@localhost\n-setcookie " + gateCookie + "\n+sbwt none\n",
+		"src/demo.app.src": `{application, demo,
+			[{vsn, "1"}, {description, ""}, {mod, {demo, []}}, {applications, [kernel, stdlib, veche]}]}.`,
+		"src/demo.erl": `-module(demo). -export([start/2, stop/1]).
+			start(Type, Args) ->
+				case filelib:is_file("go") of true -> gen_event:start_link(); false -> timer:sleep(10), start(Type, Args) end.
+			stop(_) -> ok.`,
+	})
+	runIn(t, p.dir, append(p.env, "ERL_LIBS="+p.dir+"/lib"), "rebar3", "release")
+	b := p.node("b", ebin, settings, "-setcookie", gateCookie)
+	p.dir = filepath.Join(p.dir, "_build/default/rel/demo")
+	p.shell("a", "bin/demo foreground")
+	gate := testenv.CodeBlocks(t, erlangApp+"/../README.md#nodes", "sh", 1)[0]
+	b.until(`erpc:call(a@localhost, veche, ready, []) =:= ok`)
+	runIn(t, p.dir, p.env, "sh", "-c", "! "+gate)
+	p.write(map[string]string{"go": ""})
+	runIn(t, p.dir, p.env, "sh", "-c", "until "+gate+"do :; done")
+	b.is(`application:stop(veche)`, "ok")
+	b.until(`element(1, erpc:call(a@localhost, veche, ready, [])) =:= error`)
+	runIn(t, p.dir, p.env, "sh", "-c", "! "+gate)
+}
+
+const gateCookie = "6f1c0d9be3a74c52a8d41e07b95f23c6"
+
 // The README's lines for Elixir work in a mix project, with one node in the list.
 func TestErlang_ReadmeWithMix(t *testing.T) {
 	t.Parallel()
