@@ -3,6 +3,7 @@
 package clients
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -36,7 +37,7 @@ func TestElixir_GameFromHorde(t *testing.T) {
 	e := newSetNodes(t, compileProbe(t, erlangApp), startService(t).erlangSetting())
 	_, options, _ := strings.Cut(testenv.PageText(t, page), "`{:veche, ")
 	options, _, _ = strings.Cut(options, "}`")
-	e.write(map[string]string{"game.ex": testenv.CodeBlocks(t, page, "elixir", 1)[0] + replaceOnce(t, players, "%s", options)})
+	e.write(map[string]string{"game.ex": testenv.CodeBlocks(t, page, "elixir", 1)[0] + fmt.Sprintf(players, options)})
 	library := runIn(t, e.dir, append(e.env, "LC_ALL=C.UTF-8"), "elixir", "-pa", e.ebin, "-e",
 		`{:ok, _, []} = Kernel.ParallelCompiler.compile_to_path(["game.ex"], "."); IO.write(:code.lib_dir(:elixir))`)
 	start := func(name string) *erlangShell {

@@ -31,7 +31,8 @@ func startPair(t *testing.T, first, second string) (master, sender *erlangShell)
 func castOverASlowLink(master, sender *erlangShell) {
 	master.is(`element(1, veche_trees:start_child(job, veche_set_scenes:spec(job, fun(_, _) -> ok end)))`, "ok")
 	for name, request := range map[string]string{"job": "fun erlang:node/0", "{tenants, 7}": "count"} {
-		sender.is(`put(sender, veche_probe:hold_up_cast(`+name+`, fun(N) -> fun() -> Shell ! {handled, N} end end)), ok`, "ok")
+		sender.is(`put(sender, veche_probe:hold_up_cast(`+name+`, fun(N) -> fun() -> Shell ! {handled, N} end end)),
+			ok`, "ok")
 		master.is(`veche:end_term(`+name+`)`, "ok")
 		sender.is(`erlang:resume_process(get(sender)), veche_sweep:await([get(sender)]),
 			veche:call(`+name+`, `+request+`, 60000), ok`, "ok")
@@ -46,7 +47,8 @@ func castToAClosingShard(master, sender *erlangShell) {
 	sender.is(`[Busy, Idle | _] = veche_set_scenes:keys_of(1),
 		{ok, _} = veche_trees:start_child(job, veche_set_scenes:spec(job, fun(_, _) -> ok end)),
 		{ok, Old} = veche:await({tenants, Idle}, 60000), {ok, _} = veche:await(job, 60000),
-		ok = veche:cast({tenants, Busy}, fun() -> Shell ! busy, timer:sleep(infinity) end), receive busy -> ok end`, "ok")
+		ok = veche:cast({tenants, Busy}, fun() -> Shell ! busy, timer:sleep(infinity) end),
+		receive busy -> ok end`, "ok")
 	// The shard would close for only five seconds.
 	master.is(`Shard = veche_place:shard(tenants, 1), ok = veche:resign(Shard),
 		veche_trees:until(fun() -> is_tuple(element(3, veche_registry:lookup(Shard))) end),
@@ -62,5 +64,6 @@ func castToAPlainLoop(master, sender *erlangShell) {
 	master.is(`Loop = fun(Key) -> veche_cast_scenes:loop_spec(Key, {sender, b@localhost}) end,
 		Set = veche:child_spec(#{set => loops, child => Loop, keys => fun() -> [1] end}),
 		element(1, supervisor:start_child(tree, Set))`, "ok")
-	sender.is(`{veche:cast({loops, 1}, hello, 60000), receive {got, Message} -> Message end}`, "{ok,{'$gen_cast',hello}}")
+	sender.is(`{veche:cast({loops, 1}, hello, 60000), receive {got, Message} -> Message end}`,
+		"{ok,{'$gen_cast',hello}}")
 }

@@ -8,8 +8,9 @@ import (
 	"testing"
 )
 
-// Goal: with the setting nodes or peers, no order of planned stops costs a tenant or a single singleton its state, and a
-// stop that leaves a quorum ends no singleton of another node. Method: each node has a singleton that no other can run.
+// Goal: with the setting nodes or peers, no order of planned stops costs a tenant or a single singleton its state, and
+// a stop that leaves a quorum ends no singleton of another node.
+// Method: each node has a singleton that no other can run.
 func TestErlang_QuorumLeavesLast(t *testing.T) {
 	t.Parallel()
 	ebin := compileProbe(t, erlangApp)

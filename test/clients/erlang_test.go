@@ -154,7 +154,8 @@ func TestErlang_ReadmeGatesADeploy(t *testing.T) {
 			[{vsn, "1"}, {description, ""}, {mod, {demo, []}}, {applications, [kernel, stdlib, veche]}]}.`,
 		"src/demo.erl": `-module(demo). -export([start/2, stop/1]).
 			start(Type, Args) ->
-				case filelib:is_file("go") of true -> gen_event:start_link(); false -> timer:sleep(10), start(Type, Args) end.
+				timer:sleep(10),
+				case filelib:is_file("go") of true -> gen_event:start_link(); false -> start(Type, Args) end.
 			stop(_) -> ok.`,
 	})
 	runIn(t, p.dir, append(p.env, "ERL_LIBS="+p.dir+"/lib"), "rebar3", "release")

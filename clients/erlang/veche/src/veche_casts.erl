@@ -7,8 +7,8 @@
 %% If that one reads none of them, they are dropped, or a child that always stops at once would be started for ever.
 %%
 %% Another message, such as that of the child's own timer, may come between the two. So the system message installs a
-%% debug function of the module `sys', which gives the cast back to the shard while it sees that in the mailbox. A server
-%% may have taken it from there itself, and would otherwise get it twice.
+%% debug function of the module `sys', which gives the cast back to the shard while it sees that in the mailbox.
+%% A server may have taken it from there itself, and would otherwise get it twice.
 -module(veche_casts).
 
 -export([new/0, send/3, read/3, exited/4, is_waiting/2, hand_on/3, drop/2, waiting/1, debug/3]).
