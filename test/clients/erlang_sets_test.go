@@ -22,7 +22,7 @@ func TestErlang_SetScenes(t *testing.T) {
 		"veche_set_scenes":     "pool table again broken idle unknown once names forms",
 		"veche_closing_scenes": "neighbors goodbyes late plain slow_save nested loss thaw singles",
 		"veche_key_scenes":     "casts crossing dropped overloaded vacant stuck moving",
-		"veche_cast_scenes":    "between late_down heirs kinds plain_loop late_sender",
+		"veche_cast_scenes":    "between late_down quick_exit heirs kinds plain_loop late_sender",
 	} {
 		for scene := range strings.FieldsSeq(scenes) {
 			t.Run(scene, func(t *testing.T) {

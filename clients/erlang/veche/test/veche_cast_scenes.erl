@@ -1,7 +1,7 @@
 %% @doc Scenes in which casts race with the exit of their child, for `veche_set_scenes:play/2'.
 -module(veche_cast_scenes).
 
--export([between/0, late_down/0, heirs/0, kinds/0, plain_loop/0, late_sender/0, loop_spec/2]).
+-export([between/0, late_down/0, quick_exit/0, heirs/0, kinds/0, plain_loop/0, late_sender/0, loop_spec/2]).
 -export([init/1, callback_mode/0, handle_event/4, special/3, system_continue/3]).
 
 -include("veche_test.hrl").
@@ -63,6 +63,20 @@ late_down() ->
         ?assertEqual([Key, later], [element(2, ?await({handled, _})) || _ <- "12"])
     end,
     lists:foreach(Play, [child, worker]).
+
+%% Goal: no cast is lost if the next child stops as idle too, while its shard is still handing them on.
+%% Method: the first cast causes that exit, and there are too many for the shard to send without a break.
+-spec quick_exit() -> ok.
+quick_exit() ->
+    {Scene, Numbers} = {self(), lists:seq(1, 9000)},
+    run(#{on_demand => true}, #{}, fun(What, _) -> What =:= stop andalso get(lingers) =:= true andalso ?await(go) end),
+    Old = await(a),
+    Cast = fun(Fun) -> ok = veche:cast({tenants, a}, Fun, ?HANG) end,
+    Cast(fun() -> put(lingers, true), exit({shutdown, idle}) end),
+    Cast(fun() -> exit({shutdown, idle}) end),
+    [Cast(fun() -> Scene ! {handled, N} end) || N <- Numbers],
+    Old ! go,
+    ?assertEqual(Numbers, [element(2, ?await({handled, _})) || _ <- Numbers]).
 
 %% Goal: a shard that ends starts one more child for the casts that an idle one has left, and saves that one too. It
 %% does not keep trying one that cannot start. Method: the idle children exit after the shards have begun to end, and
