@@ -130,7 +130,7 @@ func (e *electCall) declare() *cobra.Command {
 	fs.DurationVar(&e.Grace, "grace", 0, "time for a job to end when its term is lost; at most a quarter of --ttl (default: a tenth)")
 	fs.BoolVar(&e.command.Once, "once", false,
 		"run the command at most once, as a lock: exit if the term is lost, instead of waiting for another")
-	fs.Var((*longDuration)(&e.wait), "wait",
+	fs.Var((*cli.LongDuration)(&e.wait), "wait",
 		"exit with 124 unless elected within this time; 0s takes only a free election "+
 			"(default: no limit; with --once-per, one period and at least 5s)")
 	fs.StringVar(&e.command.Contain, "contain", steward.Containments[0], "how the command's processes are found when its term ends: cgroup, mark (needs no privileges), or auto for the first that works")

@@ -1,4 +1,4 @@
-package electcmd
+package cli
 
 import (
 	"strings"
@@ -15,7 +15,7 @@ func TestLongDuration_TakesDaysAndWeeks(t *testing.T) {
 		"1": refused, "d": refused, "1day": refused, "1.2.3d": refused, "1 d": refused, "1y": refused, "": refused,
 		"99999999w": refused, strings.Repeat("9", 400) + "d": refused,
 	} {
-		var p longDuration
+		var p LongDuration
 		if err := p.Set(text); time.Duration(p) != want || (err != nil) != (want == refused) {
 			t.Errorf("%q is %v, want %v: %v", text, time.Duration(p), want, err)
 		} else if err != nil && !strings.Contains(err.Error(), "like 10m, 1d or 1w") {
