@@ -41,6 +41,7 @@ func TestElections_Alert(t *testing.T) {
 		}
 		m = c.Leader()
 		expect("1h nightly", 0, "")
+		expect("8d nightly", 0, "")
 		expect("1m nightly", cli.Failed, `The last run was on "a": no room`)
 		expect("1h lock", cli.Failed, "none is recorded")
 		expect("1h nighty", cli.Failed, "check the name")
