@@ -39,7 +39,7 @@ func TestAlert_CountsOnlyFinishedRuns(t *testing.T) {
 	s.mustAlert("job", "ended with code 3")
 	retry := s.cron("job", "")
 	retry.MustExit(69)
-	retry.Log.Await("veche: ", "use --once in place of --once-per")
+	retry.Log.Await("veche: ", "use --once in place of --once-per, and --ttl 10m")
 	s.elect("job", "--once", "--", "true").MustExit(0)
 	s.mustHaveRun("job", 1, "failed with 3")
 	p := s.alert("job")
