@@ -4,11 +4,12 @@ package veche
 
 import (
 	"context"
+	"crypto/ed25519"
+	"crypto/rand"
 	"crypto/tls"
 	"crypto/x509"
 	"io"
 	"net"
-	"net/http/httptest"
 	"path/filepath"
 	"strings"
 	"sync/atomic"
@@ -22,33 +23,57 @@ import (
 // does not end Accept.
 type sharedPort struct {
 	net.Listener
+	conns            chan net.Conn
 	accepted, closed atomic.Int64
 }
 
-func (p *sharedPort) Accept() (net.Conn, error) {
-	for {
-		conn, err := p.Listener.Accept()
-		if err != nil {
-			return nil, err
-		}
+// share sorts the connections of l until the test ends. Each has a goroutine, so that none waits for the handshake of
+// another.
+func share(t *testing.T, l net.Listener) *sharedPort {
+	p := &sharedPort{Listener: l, conns: make(chan net.Conn)}
+	t.Cleanup(func() { l.Close() })
+	sort := func(conn net.Conn) {
 		var first [1]byte
 		if _, err := io.ReadFull(conn, first[:]); err == nil && first[0] == 'R' {
-			p.accepted.Add(1)
-			return conn, nil
+			select {
+			case p.conns <- conn:
+				p.accepted.Add(1)
+				return
+			case <-t.Context().Done():
+			}
 		}
 		conn.Close()
 	}
+	go func() {
+		for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+			go sort(conn)
+		}
+	}()
+	return p
 }
 
-func (p *sharedPort) Close() error { p.closed.Add(1); return nil }
+func (p *sharedPort) Accept() (net.Conn, error) { return <-p.conns, nil }
+func (p *sharedPort) Close() error              { p.closed.Add(1); return nil }
+
+// selfSigned returns the settings of a client and server that trust each other's key on loopback.
+func selfSigned(t *testing.T) *tls.Config {
+	public, private, err := ed25519.GenerateKey(nil)
+	succeed(t, err)
+	template := &x509.Certificate{NotAfter: time.Now().Add(time.Hour), IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}}
+	der, err := x509.CreateCertificate(rand.Reader, template, template, public, private)
+	succeed(t, err)
+	leaf, err := x509.ParseCertificate(der)
+	succeed(t, err)
+	own := tls.Certificate{Certificate: [][]byte{der}, PrivateKey: private}
+	c := &tls.Config{RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{own}}
+	c.RootCAs.AddCert(leaf)
+	return c
+}
 
 // Goal: members replicate, fail over and stop on a port that they share, with the program's own TLS.
 func TestConfig_ListenerAndDial(t *testing.T) {
 	t.Parallel()
-	keys := httptest.NewTLSServer(nil) // only for its certificate
-	keys.Close()
-	dialer := tls.Dialer{Config: &tls.Config{RootCAs: x509.NewCertPool()}}
-	dialer.Config.RootCAs.AddCert(keys.Certificate())
+	dialer := tls.Dialer{Config: selfSigned(t)}
 	dial := func(ctx context.Context, address string) (net.Conn, error) {
 		conn, err := dialer.DialContext(ctx, "tcp", address)
 		if err == nil {
@@ -58,10 +83,9 @@ func TestConfig_ListenerAndDial(t *testing.T) {
 	}
 	w, ports := bed.Real(t, "a b c"), map[string]*sharedPort{}
 	for name, address := range w.Peers {
-		l, err := tls.Listen("tcp", address, &tls.Config{Certificates: keys.TLS.Certificates})
+		l, err := tls.Listen("tcp", address, dialer.Config)
 		succeed(t, err)
-		defer l.Close()
-		ports[name] = &sharedPort{Listener: l}
+		ports[name] = share(t, l)
 		w.Open(name, &list{}, Config{Listener: ports[name], Dial: dial})
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -86,8 +110,7 @@ func TestConfig_ListenerOfUnknownReach(t *testing.T) {
 	w := bed.Real(t, "a")
 	l, err := net.Listen("unix", filepath.Join(t.TempDir(), "s"))
 	succeed(t, err)
-	defer l.Close()
-	port := &sharedPort{Listener: l}
+	port := share(t, l)
 	for want, cfg := range map[string]Config{
 		"or Config.Insecure":       {Found: true, Listener: port},
 		"both Listen and Listener": {Found: true, Listener: port, Insecure: true, Listen: w.Peers["a"]},
