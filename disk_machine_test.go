@@ -681,14 +681,32 @@ func TestDisk_SnapshotsFollowTheLimitOfTheLog(t *testing.T) {
 }
 
 // Goal: the members agree whatever happens in whichever order. Method: random commands, backups,
-// crashes and losses.
+// crashes and losses, on machines with and without batches. Some batches are so slow that entries wait for them.
 func TestDisk_Random(t *testing.T) {
+	t.Run("without batches", func(t *testing.T) { harmLedgers(t, false) })
+	t.Run("mixed", func(t *testing.T) { harmLedgers(t, true) })
+}
+
+func harmLedgers(t *testing.T, batches bool) {
 	random := rand.New(rand.NewPCG(testenv.Seed(t), 0))
 	withLedgers(t, "a b c", func(t *testing.T, w *ledgers) {
+		open := func(name string) {
+			if takes := random.IntN(4); batches && (takes < 3 || name == "a") {
+				w.openBulk(name, time.Duration(takes)*time.Millisecond)
+			} else {
+				w.open(name)
+			}
+		}
+		open("a")
+		open("b")
 		_, restore := w.backup()
 		for k := range unlessShort(100, 10) {
-			name := []string{"b", "c"}[random.IntN(2)]
-			crashed := w.crashAt(name, random.IntN(6))
+			name, count := []string{"b", "c"}[random.IntN(2)], 0
+			if batches {
+				count = []int{0, 0, 10, 40}[random.IntN(4)]
+			}
+			crashed := w.crashAt(name, random.IntN(6+2*count))
+			w.burst("a", numbered(k, count)...)
 			w.add("a", fmt.Sprint(k), "-")
 			switch random.IntN(12) {
 			case 0, 1:
@@ -708,7 +726,7 @@ func TestDisk_Random(t *testing.T) {
 			case 1, 2:
 				w.l[name].pages = w.l[name].synced
 			}
-			w.open(name)
+			open(name)
 			<-time.After(time.Second) // so that a is not left without a majority
 			w.expect(name)
 		}

@@ -9,3 +9,6 @@ const idleMax = 3 * time.Second
 // jobEndMax is how long a job may take to return after its term has ended. A planned stop waits that long, and then
 // the job counts as hung. It leaves time for the rest of Close within the 10 s that Docker allows.
 const jobEndMax = 8 * time.Second
+
+// batchMax limits a call of ApplyBatch, since all of it counts as one command for the member's health.
+const batchMax = 1024
