@@ -12,3 +12,7 @@ const jobEndMax = 8 * time.Second
 
 // batchMax limits a call of ApplyBatch, since all of it counts as one command for the member's health.
 const batchMax = 1024
+
+// waitersMax limits the calls of Propose that wait for room. That is four times as many as can be under way, so the
+// last one waits for about four rounds of a full member.
+const waitersMax = 1 << 16

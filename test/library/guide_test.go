@@ -1,8 +1,10 @@
 package library
 
 import (
+	"cmp"
 	"context"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -10,6 +12,23 @@ import (
 	"veche"
 	"veche/internal/dev/testenv"
 )
+
+// load submits small commands in order, and stops at the first error.
+func load(ctx context.Context, n *veche.Node, commands [][]byte) (err error) {
+	for part := range slices.Chunk(commands, 1000) {
+		results := make(chan error, len(part))
+		for _, command := range part {
+			n.Submit(ctx, command, func(_ any, err error) { results <- err })
+		}
+		for range part {
+			err = cmp.Or(err, <-results)
+		}
+		if err != nil {
+			break
+		}
+	}
+	return err
+}
 
 // add adds a member, and waits until it votes. You can repeat it after any error.
 // start must open the new member on its machine, with Config.Invitation.
@@ -49,9 +68,23 @@ func survive(dir, name string, sm veche.StateMachine, cfg veche.Config) (*veche.
 func TestGuide_ShowsTheTestedCode(t *testing.T) {
 	source, err := os.ReadFile("guide_test.go")
 	testenv.Check(t, err)
-	if !strings.Contains(string(source), testenv.CodeBlocks(t, "../../docs/library/guide.md", "go", 4)[2]) {
-		t.Error("docs/library/guide.md shows other code for changing the members")
+	for _, code := range testenv.CodeBlocks(t, "../../docs/library/guide.md", "go", 5)[2:4] {
+		if !strings.Contains(string(source), code) {
+			t.Errorf("docs/library/guide.md shows code that is not tested:\n%s", code)
+		}
 	}
+}
+
+// Goal: the guide's code imports more commands than can be under way, and reports a refusal.
+func TestGuide_Imports(t *testing.T) {
+	bed.Virtual(t, "a b c", func(t *testing.T, w *cluster) {
+		found(w)
+		testenv.Check(t, load(t.Context(), w.Nodes["b"], append(make([][]byte, 20_000), []byte("last"))))
+		if got := propose(t, w.Nodes["c"], ""); got != "last" {
+			t.Errorf("the value is %q", got)
+		}
+		refused(t, load(t.Context(), w.Nodes["b"], [][]byte{make([]byte, 5<<20), nil}), "too large")
+	})
 }
 
 // Goal: the guide's code grows, repairs and recovers a cluster, which keeps its data.

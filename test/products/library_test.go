@@ -30,7 +30,7 @@ func TestReadme_FirstProgramWorks(t *testing.T) {
 // Goal: so does the first program of docs/library/guide.md, with the keys that the page makes.
 func TestReadme_LibraryGuideLeads(t *testing.T) {
 	testenv.Long(t)
-	text := testenv.CodeBlocks(t, "../../docs/library/guide.md", "go", 4)[0]
+	text := testenv.CodeBlocks(t, "../../docs/library/guide.md", "go", 5)[0]
 	text = withFreePorts(t, text, "10.0.0.1:7000", "10.0.0.2:7000", "10.0.0.3:7000")
 	dir := newModule(t, map[string]string{"main.go": text})
 	certs := strings.Fields(testenv.CodeBlocks(t, "../../docs/library/guide.md", "sh", 2)[1])
@@ -42,8 +42,8 @@ func TestReadme_LibraryGuideLeads(t *testing.T) {
 // examples/kv run that program itself.
 func TestReadme_LibraryGuideTests(t *testing.T) {
 	testenv.Long(t)
-	blocks := testenv.CodeBlocks(t, "../../docs/library/guide.md", "go", 4)
-	dir := newModule(t, map[string]string{"main.go": blocks[1], "main_test.go": blocks[3]})
+	blocks := testenv.CodeBlocks(t, "../../docs/library/guide.md", "go", 5)
+	dir := newModule(t, map[string]string{"main.go": blocks[1], "main_test.go": blocks[4]})
 	if out := runIn(t, dir, "go", "test", "-mod=mod", "-vet=off", "-v", "."); !strings.Contains(out, "--- PASS") {
 		t.Errorf("no test has run:\n%s", out)
 	}
