@@ -106,6 +106,30 @@ func TestSnapshot_FallingBehindDuringTheTransferDoesNotLoop(t *testing.T) {
 	}
 }
 
+// Goal: a member that has long been silent is offered the newest snapshot, and loads no other. One that answers, or
+// was away only briefly, keeps its offer, of which it may have a part.
+func TestSnapshot_NewestIsOfferedAfterALongSilence(t *testing.T) {
+	for _, tc := range []struct {
+		silent, newest bool
+		ms             int
+	}{{true, true, 31_000}, {true, false, 29_000}, {false, false, 31_000}} {
+		c, l, behind := laggard(t)
+		first := l.core.snap.Index
+		behind.slowly = 1 << 20
+		c.heal()
+		c.until("the offer is out", 200, func() bool { return behind.fetch != nil })
+		if tc.silent {
+			c.isolate(behind.id)
+		}
+		c.write(l, 1000, 20)
+		c.snapshot(l)
+		c.pass(tc.ms)
+		if offered := l.core.peer(behind.id).snapshot.Index; (offered > first) != tc.newest || offered == 0 {
+			t.Errorf("%+v: %d is offered; the first snapshot was %d", tc, offered, first)
+		}
+	}
+}
+
 // Goal: during a transfer the log does not grow without limit: beyond half of
 // MaxLogBytes it is cut, and a newer snapshot is offered.
 func TestSnapshot_KeptLogIsBounded(t *testing.T) {
