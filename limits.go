@@ -16,3 +16,7 @@ const batchMax = 1024
 // waitersMax limits the calls of Propose that wait for room. That is four times as many as can be under way, so the
 // last one waits for about four rounds of a full member.
 const waitersMax = 1 << 16
+
+// segmentBytesMax is the size of a log's files, unless an eighth of Config.MaxLogBytes is less. Even an idle member has
+// two, which add up in a program with many small clusters.
+const segmentBytesMax = 16 << 20

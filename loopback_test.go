@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -118,4 +119,28 @@ func TestOpen_RestorePanics(t *testing.T) {
 	}
 	succeed(t, open())
 	succeed(t, p.Close(t.Context()))
+}
+
+// Goal: the files of a small log are small, take the largest commands, and open with another limit.
+func TestConfig_MaxLogBytesSizesTheFiles(t *testing.T) {
+	t.Parallel()
+	w, small := bed.Real(t, "a"), Config{Found: true, MaxLogBytes: logBytesMin}
+	n := w.Open("a", &list{}, small)
+	files, err := os.ReadDir(n.machine.dir.path)
+	size := int64(0)
+	for _, f := range files {
+		if info, err := f.Info(); err == nil { // a temporary file may be gone
+			size += info.Size()
+		}
+	}
+	if err != nil || size < logBytesMin/8 || size > logBytesMin/2 {
+		t.Errorf("the directory has %d bytes: %v", size, err)
+	}
+	for k, cfg := range []Config{{}, small, {}} {
+		count, err := n.Propose(t.Context(), make([]byte, 2<<20))
+		if count != k+1 {
+			t.Fatalf("%v commands, %v", count, err)
+		}
+		n = w.Open("a", &list{}, cfg)
+	}
 }
