@@ -705,8 +705,11 @@ func harmLedgers(t *testing.T, batches bool) {
 			if batches {
 				count = []int{0, 0, 10, 40}[random.IntN(4)]
 			}
-			crashed := w.crashAt(name, random.IntN(6+2*count))
+			crashed := w.crashAt(name, random.IntN(6+4*count))
 			w.burst("a", numbered(k, count)...)
+			if count > 0 {
+				w.write("a", count, 10*time.Millisecond)
+			}
 			w.add("a", fmt.Sprint(k), "-")
 			switch random.IntN(12) {
 			case 0, 1:

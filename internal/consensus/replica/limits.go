@@ -160,3 +160,23 @@ const (
 	// refeedAfter is how long a paused member may free garbage before it is offered a snapshot.
 	refeedAfter = 2 * raft.Second
 )
+
+// Limits of the waits for a batch; see gather.go.
+const (
+	// After a batch that took less than gatherCheap, nothing waits: a wait would cost more than it saves.
+	gatherCheap = raft.Millisecond / 4
+
+	// Fewer than crowdMin commands are not waited for, so that a few writers keep their latency. A backlog of
+	// crowdMax fills a batch of the library. The wait lasts as long as the latest batch took, but at most crowdWait,
+	// which is about a round of replication on one network.
+	crowdMin, crowdMax = 8, 1024
+	crowdWait          = 2 * raft.Millisecond
+
+	// A rest is restPerBatch times as long as the latest batch took, but at most restMax, which is below a heartbeat.
+	// It ends at restEntries, since a read or a new leader would have to apply them first.
+	restPerBatch = 8
+	restMax      = 20 * raft.Millisecond
+	restEntries  = 128
+	// A follower rests only restAfter after its latest request, so that one which serves reads stays up to date.
+	restAfter = raft.Second
+)
