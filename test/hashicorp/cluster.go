@@ -55,17 +55,18 @@ func freeAddresses() (all []string, err error) {
 
 // startCluster starts three members with their data in dir. Their profiles go to the folder
 // profiles, unless it is "".
-func startCluster(library, dir, profiles string) (*cluster, error) {
+func startCluster(library string, w workload, dir, profiles string) (*cluster, error) {
 	addresses, err := freeAddresses()
 	if err != nil {
 		return nil, err
 	}
-	c, file := &cluster{library: library}, strings.NewReplacer("/", "-", ", ", "-").Replace(library)
+	plain := strings.NewReplacer("/", "-", ", ", "-", " ", "-")
+	c, file := &cluster{library: library}, plain.Replace(library)
 	peers := map[string]string{"a": addresses[0], "b": addresses[1], "c": addresses[2]}
 	for _, name := range []string{"a", "b", "c"} {
 		m := &member{settings: settings{Library: library, Name: name, Dir: filepath.Join(dir, file, name), Peers: peers}}
-		if profiles != "" {
-			m.Profile = filepath.Join(profiles, file+"-"+name)
+		if m.Workload = w; profiles != "" {
+			m.Profile = filepath.Join(profiles, plain.Replace(w.Name+"-"+library+"-"+name))
 		}
 		c.members = append(c.members, m)
 		if err := m.start(); err != nil {
@@ -128,6 +129,13 @@ var one = task{Proposers: 1, Commands: 1, For: time.Minute}
 // leader returns the member that leads, once it has applied a new command, and all members
 // have applied every command that was acknowledged.
 func (c *cluster) leader() (leader *member, err error) {
+	if c.library == nameAlone {
+		for _, m := range c.members {
+			_, failed := m.do(task{}) // it answers once it has created its store
+			err = errors.Join(err, failed)
+		}
+		return c.members[0], err
+	}
 	behind, state := len(c.members), ""
 	for begin := time.Now(); behind > 0 && time.Since(begin) < readyMax; time.Sleep(pollTime) {
 		behind, state = 0, ""
@@ -156,8 +164,26 @@ func (c *cluster) leader() (leader *member, err error) {
 	return leader, nil
 }
 
+// awaitApplied waits until all members have applied every command that was acknowledged.
+func (c *cluster) awaitApplied() error {
+	begin := time.Now()
+	for _, m := range c.members {
+		r, err := m.do(task{})
+		for ; err == nil && r.Applied < c.acked && time.Since(begin) < readyMax; r, err = m.do(task{}) {
+			time.Sleep(pollTime)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil // leader reports a member that is still behind
+}
+
 // load has a member carry out a task, and counts its commands.
 func (c *cluster) load(m *member, t task) (report, error) {
+	if c.library == nameAlone {
+		return c.loadAll(t)
+	}
 	r, err := m.do(t)
 	c.acked += r.Latency.count()
 	return r, err

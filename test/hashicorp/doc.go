@@ -9,6 +9,9 @@
 // its command before it proposes the next one: with Node.Propose here, with the future of
 // Raft.Apply there. It needs Linux, whose /proc tells time and memory of each process.
 //
+// Then they replicate states in bbolt and SQLite, with ApplyBatch on both sides; see workloads. Two
+// more cases take turns with them: hashicorp/raft with larger messages, and the stores without Raft.
+//
 // What it must never do: configure one library worse than its users would.
 //
 // Where to start reading: run in main.go.

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -25,6 +26,9 @@ func main() {
 	}
 	var o options
 	proposers := "1,64,512"
+	o.only = regexp.MustCompile("")
+	flag.TextVar(o.only, "only", o.only, "`regexp` for the names of the workloads, such as counter or bbolt")
+	flag.IntVar(&o.slices, "slices", 15, "`number` of turns of a third of a second, with a state on disk")
 	flag.DurationVar(&o.each, "for", 5*time.Second, "`duration` of each measurement of throughput")
 	flag.IntVar(&o.rounds, "rounds", 3, "`number` of measurements of each kind")
 	flag.StringVar(&proposers, "proposers", proposers, "`numbers` of proposers")
@@ -43,7 +47,14 @@ func main() {
 		o.proposers = append(o.proposers, p)
 	}
 	signal.Notify(make(chan os.Signal, 1), os.Interrupt) // it ends the members, and so run, which cleans up
-	if err := run(o, os.Stdout, os.Stderr); err != nil {
+	var err error
+	if o.only.MatchString(nameCounter) {
+		err = run(o, os.Stdout, os.Stderr)
+	}
+	if err == nil && o.slices > 0 {
+		err = runOnDisk(o, os.Stdout, os.Stderr)
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
@@ -55,6 +66,8 @@ type options struct {
 	rounds, kills int
 	commands      int64
 	dir, profiles string
+	only          *regexp.Regexp
+	slices        int
 }
 
 // load is what was measured with one number of proposers, in all rounds.
@@ -70,7 +83,7 @@ type figures struct {
 	failovers   []time.Duration
 }
 
-// run measures, and writes a table to out and each step to progress.
+// run measures the counter in memory, and writes a table to out and each step to progress.
 func run(o options, out, progress io.Writer) (err error) {
 	dir, err := os.MkdirTemp(o.dir, "veche-hashicorp-")
 	if err != nil {
@@ -89,7 +102,7 @@ func run(o options, out, progress io.Writer) (err error) {
 		}
 	}()
 	for _, library := range []string{nameVeche, nameHashicorp} {
-		c, err := startCluster(library, dir, o.profiles)
+		c, err := startCluster(library, workload{Name: nameCounter}, dir, o.profiles)
 		if err != nil {
 			return err
 		}

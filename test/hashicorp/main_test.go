@@ -41,6 +41,19 @@ func TestRun_MeasuresBothLibraries(t *testing.T) {
 	}
 }
 
+// Goal: each store is measured in all cases. Method: one slice, and the numbers of the table.
+func TestRunOnDisk_MeasuresAllCases(t *testing.T) {
+	var out strings.Builder
+	o := options{proposers: []int{8}, slices: 1, only: regexp.MustCompile("random"), dir: t.TempDir()}
+	if err := runOnDisk(o, &out, t.Output()); err != nil {
+		t.Fatal(err)
+	}
+	rows := regexp.MustCompile(`(?m)^\w+, random keys +8( +[1-9]\d*, [1-9]\d*){4} `).FindAllString(out.String(), -1)
+	if len(rows) != len(stores) {
+		t.Errorf("not each store has four rates and costs:\n%s", &out)
+	}
+}
+
 // Goal: quantiles are right within 2 %. Method: 1,000 latencies from 1 to 1,000 ms.
 func TestHistogram_Quantiles(t *testing.T) {
 	var h histogram

@@ -56,6 +56,9 @@ func measureLoad(o options, c *cluster, proposers int, f *figures, progress io.W
 			return err
 		}
 		r, err := c.load(leader, task{Proposers: proposers, Commands: 1 << 62, For: o.each})
+		if err == nil {
+			err = c.awaitApplied() // what followers have put off counts too
+		}
 		if err != nil {
 			return err
 		}

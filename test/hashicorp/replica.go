@@ -23,15 +23,22 @@ type replica interface {
 	leads() bool
 }
 
-// libraries has the function that opens a member, for each name in the table.
-var libraries = map[string]func(m settings, c *counter) (replica, error){
-	nameVeche:     openVeche,
-	nameHashicorp: openHashicorp,
+// libraries has the function that opens a member, for each name in the table. Its state machine is disk, or c if
+// that is nil.
+var libraries = map[string]func(m settings, c *counter, disk *diskMachine) (replica, error){
+	nameVeche:         openVeche,
+	nameHashicorp:     openHashicorp,
+	nameHashicorp1024: openHashicorp,
+	nameAlone:         func(settings, *counter, *diskMachine) (replica, error) { return nil, nil },
 }
 
 const (
-	nameVeche     = "veche"
-	nameHashicorp = "hashicorp/raft"
+	nameVeche         = "veche"
+	nameHashicorp     = "hashicorp/raft"
+	nameHashicorp1024 = "hashicorp/raft 1024" // with that MaxAppendEntries, in place of 64
+	nameAlone         = "without Raft"        // three stores, with batches as large as the number of proposers
+
+	nameCounter = "counter" // the workload in memory
 )
 
 // counter counts commands. It is the state machine of both libraries.
@@ -62,8 +69,12 @@ type vecheReplica struct {
 	name string
 }
 
-func openVeche(m settings, c *counter) (replica, error) {
-	n, err := veche.Open(m.Dir, m.Name, m.Peers, vecheMachine{c}, veche.Config{})
+func openVeche(m settings, c *counter, disk *diskMachine) (replica, error) {
+	var sm veche.StateMachine = vecheMachine{c}
+	if disk != nil {
+		sm = vecheDiskMachine{disk}
+	}
+	n, err := veche.Open(m.Dir, m.Name, m.Peers, sm, veche.Config{})
 	return vecheReplica{n, m.Name}, err
 }
 
@@ -95,19 +106,27 @@ type hashicorpReplica struct{ *raft.Raft }
 
 // openHashicorp opens a member with the settings of raft.DefaultConfig, and beyond them those
 // of HashiCorp's Vault and Consul: commands enter the log in batches, and the latest entries are cached.
-func openHashicorp(m settings, c *counter) (replica, error) {
+func openHashicorp(m settings, c *counter, disk *diskMachine) (replica, error) {
 	logger := hclog.New(&hclog.LoggerOptions{Level: hclog.Info, Output: os.Stderr})
 	cfg := raft.DefaultConfig()
 	cfg.LocalID, cfg.Logger, cfg.BatchApplyCh = raft.ServerID(m.Name), logger, true
+	var fsm raft.FSM = hashicorpMachine{c}
+	cached := 512
+	if disk != nil {
+		fsm, cached = hashicorpDiskMachine{disk}, 4096 // a follower that waits for its store needs older entries
+	}
+	if m.Library == nameHashicorp1024 {
+		cfg.MaxAppendEntries = 1024
+	}
 	dir := filepath.Join(m.Dir, "wal")
 	if err := os.MkdirAll(dir, 0o700); err != nil {
 		return nil, err
 	}
-	disk, err := wal.Open(dir, wal.WithLogger(logger))
+	files, err := wal.Open(dir, wal.WithLogger(logger))
 	if err != nil {
 		return nil, err
 	}
-	log, err := raft.NewLogCache(512, disk)
+	log, err := raft.NewLogCache(cached, files)
 	if err != nil {
 		return nil, err
 	}
@@ -123,10 +142,11 @@ func openHashicorp(m settings, c *counter) (replica, error) {
 	for name, address := range m.Peers {
 		all.Servers = append(all.Servers, raft.Server{ID: raft.ServerID(name), Address: raft.ServerAddress(address)})
 	}
-	if err := raft.BootstrapCluster(cfg, log, disk, snapshots, network, all); err != nil && err != raft.ErrCantBootstrap {
+	err = raft.BootstrapCluster(cfg, log, files, snapshots, network, all)
+	if err != nil && err != raft.ErrCantBootstrap {
 		return nil, err // ErrCantBootstrap: it was started before
 	}
-	r, err := raft.NewRaft(cfg, hashicorpMachine{c}, log, disk, snapshots, network)
+	r, err := raft.NewRaft(cfg, fsm, log, files, snapshots, network)
 	return hashicorpReplica{r}, err
 }
 
