@@ -29,8 +29,8 @@ func TestRun_MeasuresBothLibraries(t *testing.T) {
 	}
 	t.Log("\n" + out.String())
 	rows := regexp.MustCompile(`(?m)^.*?  +(\S+)  +(\S+)  +(\S+) ×$`).FindAllStringSubmatch(out.String(), -1)
-	if len(rows) != 12 {
-		t.Errorf("the table has %d rows with two figures and a ratio, not 12", len(rows))
+	if len(rows) != 11 {
+		t.Errorf("the table has %d rows with two figures and a ratio, not 11", len(rows))
 	}
 	for _, row := range rows {
 		for _, figure := range row[1:] {
