@@ -86,8 +86,10 @@ type LeasesReport struct {
 	QueuesCut bool          `json:"queues_cut,omitempty"`
 	// MasterChanges are the last changes of master, the newest first.
 	MasterChanges []MasterChange `json:"master_changes,omitempty"`
-	// Vacant has the last end of a term for the elections that have no master, the unplanned ones first.
-	Vacant []MasterChange `json:"vacant,omitempty"`
+	// Vacant has the last end of a term for the elections that have no master, the long terms first.
+	// VacantCut reports whether there are more.
+	Vacant    []MasterChange `json:"vacant,omitempty"`
+	VacantCut bool           `json:"vacant_cut,omitempty"`
 }
 
 // QueueReport is a lock or an election, of the service, of veche elect or of etcd's own client.

@@ -34,4 +34,5 @@ type MasterChange struct {
 	Detail    string `json:"detail,omitempty"` // in English
 	Unplanned bool   `json:"unplanned,omitempty"`
 	TTLMS     int64  `json:"ttl_ms,omitempty"` // of the lease of From
+	Before    bool   `json:"before,omitempty"` // AtMS is only the latest time at which it may have ended
 }

@@ -56,7 +56,7 @@ func hideKeys(r *api.LookReport) {
 	for k := range r.Log {
 		r.Log[k].Key = ""
 	}
-	r.Queues, r.MasterChanges, r.Vacant = nil, nil, nil
+	r.Queues, r.MasterChanges, r.Vacant, r.VacantCut = nil, nil, nil, false
 }
 
 func verdictName(v raft.Verdict) string {

@@ -55,7 +55,7 @@ func shortText[T string | []byte](text T) string {
 type recentTerms struct {
 	read            time.Time
 	present         map[presentTerm]termStart
-	changes, vacant []api.MasterChange
+	changes, vacant []api.MasterChange // the latter may be more than a report has room for
 }
 
 // presentTerm identifies a term as a QueueReport does. One transaction may give several elections the same token.
@@ -75,7 +75,8 @@ func (s *Monitor) addTerms(r *api.LeasesReport) {
 	if time.Since(s.terms.read) >= termsEvery {
 		s.terms = s.readTerms()
 	}
-	r.MasterChanges, r.Vacant = s.terms.changes, s.terms.vacant
+	r.MasterChanges, r.VacantCut = s.terms.changes, len(s.terms.vacant) > lookVacantMax
+	r.Vacant = s.terms.vacant[:min(len(s.terms.vacant), lookVacantMax)]
 	for k := range r.Queues {
 		q := &r.Queues[k]
 		start, found := s.terms.present[presentTerm{q.Name, q.Token}]
@@ -108,23 +109,36 @@ func termStarts(terms []termhistory.Term) map[presentTerm]termStart {
 	return all
 }
 
-// vacancies returns how the elections without a master have lost their last one, unless that was a short lock.
-// The terms have the newest first. Unplanned ends come first, so that no lock displaces them.
-func vacancies(terms []termhistory.Term) []api.MasterChange {
-	var unplanned, planned []api.MasterChange
+// vacancies returns how the elections without a master have lost their last one, and at most one more than a report
+// has room for. The terms have the newest first.
+//
+// It leaves out a term that has ended as a lock or a run does, however long it was. A lock that has failed looks like
+// a job that has, so long terms come first, and among equals the unplanned ends.
+func vacancies(terms []termhistory.Term) (all []api.MasterChange) {
+	var last []termhistory.Term
 	seen := map[string]bool{}
 	for _, t := range terms {
 		if seen[t.Election] || t.Reason == termhistory.Declined { // such a candidate was never the master
 			continue
 		}
-		switch seen[t.Election] = true; {
-		case t.Reason.Unplanned() && len(unplanned) < lookVacantMax:
-			unplanned = append(unplanned, printable(change(t, termhistory.Term{})))
-		case t.Reason != "" && !t.Brief() && len(planned) < lookVacantMax:
-			planned = append(planned, printable(change(t, termhistory.Term{})))
+		if seen[t.Election] = true; t.Reason != "" && !slices.Contains(termhistory.BriefReasons, t.Reason) {
+			last = append(last, t)
 		}
 	}
-	return append(unplanned, planned[:min(len(planned), lookVacantMax-len(unplanned))]...)
+	rank := func(t termhistory.Term) (n int) {
+		if t.Until-t.Since < termhistory.BriefMillis {
+			n += 2
+		}
+		if !t.Reason.Unplanned() {
+			n++
+		}
+		return n
+	}
+	slices.SortStableFunc(last, func(a, b termhistory.Term) int { return cmp.Compare(rank(a), rank(b)) })
+	for _, t := range last[:min(len(last), lookVacantMax+1)] {
+		all = append(all, printable(change(t, termhistory.Term{})))
+	}
+	return all
 }
 
 // change describes the end of one term and the beginning of the next. Either may be zero.
@@ -134,6 +148,7 @@ func change(from, to termhistory.Term) api.MasterChange {
 	if from.Reason != "" {
 		c.From, c.Reason, c.Detail = from.Master, string(from.Reason), from.Detail
 		c.Unplanned, c.TTLMS = from.Reason.Unplanned(), from.TTL
+		c.Before = to.Since == 0 && from.EndedEarlier()
 	}
 	return c
 }

@@ -57,23 +57,44 @@ func TestTermStarts_HaveTheLastReason(t *testing.T) {
 	}
 }
 
-// Goal: each election without a master is listed with its last term, however many locks follow.
+// Goal: each election without a master is listed with its last term, however many locks follow. A lock that was
+// released is not, and one that has failed displaces no job.
 func TestVacancies_OutlastLocks(t *testing.T) {
-	terms := []termhistory.Term{
-		{Election: "held", Master: "c"},
-		{Election: "paused", Master: "b", Until: 9, Reason: termhistory.Stopped},
-		{Election: "job", Master: "b", Until: 8, Reason: termhistory.Declined},
+	var terms []termhistory.Term
+	add := func(name string, until int64, reason termhistory.Reason) {
+		terms = append(terms, termhistory.Term{Election: name, Master: "a", Until: until, Reason: reason})
 	}
+	add("held", 0, "")
+	add("job", 8, termhistory.Declined)
 	for k := range 30 {
-		long := termhistory.Term{Election: fmt.Sprint("long ", k), Until: 1e6, Reason: termhistory.Finished}
-		terms = append(terms, long, termhistory.Term{Election: fmt.Sprint("lock ", k), Reason: termhistory.Finished})
+		add(fmt.Sprint("long ", k), 1e6, termhistory.Finished)
+		add(fmt.Sprint("of etcd ", k), 1e6, termhistory.Unknown)
+		add(fmt.Sprint("lock ", k), 0, termhistory.Finished)
 	}
+	add("paused", 9, termhistory.Stopped)
 	for _, name := range []string{"job", "held", "job"} {
-		terms = append(terms, termhistory.Term{Election: name, Master: "a", Until: 5, Reason: termhistory.Died})
+		add(name, 5, termhistory.Died)
 	}
 	got := vacancies(terms)
 	died := api.MasterChange{AtMS: 5, Election: "job", From: "a", Reason: "died", Unplanned: true}
-	if len(got) != lookVacantMax || got[0] != died || got[1].Election != "paused" || got[3].Election != "long 1" {
+	if len(got) != 2 || got[0] != died || got[1].Election != "paused" {
 		t.Errorf("got %+v", got)
+	}
+	for k := range 30 {
+		add(fmt.Sprint("failed ", k), 9, termhistory.Failed)
+	}
+	add("stopped", 1e6, termhistory.Stopped)
+	if got := vacancies(terms); len(got) != lookVacantMax+1 || got[0].Election != "stopped" {
+		t.Errorf("beside locks that have failed: %+v", got)
+	}
+}
+
+// Goal: the end of a lost master is only an upper bound, unless it is dated or the time is that of the next term.
+func TestChange_MarksALateEnd(t *testing.T) {
+	lost, next := termhistory.Term{Until: 5, Reason: termhistory.Lost}, termhistory.Term{Since: 6}
+	dated := termhistory.Term{Until: 5, Reason: termhistory.Lost, Dated: true}
+	var none termhistory.Term
+	if !change(lost, none).Before || change(dated, none).Before || change(lost, next).Before {
+		t.Errorf("got %+v, %+v and %+v", change(lost, none), change(dated, none), change(lost, next))
 	}
 }
