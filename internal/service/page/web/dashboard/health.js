@@ -1,6 +1,7 @@
 // The health of a cluster, decided from what its members report. This file draws nothing.
 
 import { t, has } from "../shared/words.js";
+import { vacancies } from "./masters.js";
 
 /** @typedef {import("../shared/recording.js").LiveState} LiveState */
 /** @typedef {import("../shared/recording.js").Reel} Reel */
@@ -16,7 +17,7 @@ import { t, has } from "../shared/words.js";
  *   progress?: {findings: Wait[], away: boolean, blocked: boolean},
  *   lacking?: {member: Named}[], values?: {damaged: number, lost: number, awaited?: string}}} Status
  */
-/** @typedef {{id: string, name: string, trouble?: string, look?: {status: Status}}} Member a member in a frame */
+/** @typedef {{id: string, name: string, trouble?: string, look?: {status: Status} & import("./masters.js").Held}} Member a member in a frame */
 /** @typedef {"good"|"warn"|"bad"|"unknown"} Level */
 /** @typedef {{level: Level, text: string, advice?: string}} Finding */
 /** @typedef {{level: Level, title: string, summary: string, findings: Finding[]}} Health */
@@ -139,7 +140,8 @@ export function health(reel, state, quorums, unled) {
     leaders = reports.filter((s) => s.role === "leader"),
     led = reports.some((s) => s.leader?.name),
     lost = Math.max(0, ...reports.map((s) => s.values?.lost ?? 0)),
-    limits = bestInformed(members)?.look?.status.limits ?? [];
+    informed = bestInformed(members)?.look,
+    limits = informed?.status.limits ?? [];
 
   /** @type {Finding[]} */
   const findings = limits.flatMap(limitFindings);
@@ -169,6 +171,7 @@ export function health(reel, state, quorums, unled) {
     [spare < 0, "warn", "live.health.fewVoters"],
     [!led || leaders.length > 1, "warn", "live.health.electing"],
     [findings.length > 0, "warn", "live.health.attention"],
+    [vacancies(informed).length > 0, "good", "live.health.vacant"], // its job may have been retired
   ];
   const [, level, title] = verdicts.find(([holds]) => holds) ?? [true, "good", "live.health.good"];
   const margin =

@@ -382,10 +382,7 @@ function quorum(s) {
     .filter((g) => g.length)
     .map((ids) => {
       const lost = ids.filter(
-        (id) =>
-          !s.servers.some(
-            (v) => v.id === id && v.up && v.age < oldAfter && v.standing !== "damaged",
-          ),
+        (id) => !s.servers.some((v) => v.id === id && v.up && !v.age && v.standing !== "damaged"),
       );
       return {
         voters: ids,
@@ -404,6 +401,7 @@ function elections(all) {
   if (list.dataset.key === key) return;
   list.dataset.key = key;
   $("no-elections").hidden = all.length > 0;
+  const focused = list.querySelector(":focus")?.dataset.at;
   list.replaceChildren(
     ...all.map((e) =>
       el(
@@ -415,18 +413,23 @@ function elections(all) {
           {},
           el("b", {}, t("live.election", { name: page.reel.name(e.node), term: e.term })),
           " " + (e.votes ? t("live.election.votes", { votes: e.votes }) : t("live.election.by")),
-          e.began
-            ? ", " +
-                t(e.vague ? "live.election.least" : "live.election.how", {
-                  took: duration(e.took),
-                  name: page.reel.name(e.began.node),
-                }) +
-                words.because(e.reason)
-            : "",
+          outage(e),
         ),
       ),
     ),
   );
+  if (focused) list.querySelector(`[data-at="${focused}"]`)?.focus({ preventScroll: true });
+}
+
+/** Says how long an election has taken. If a restart has hidden its start, this page may know more. @param {Election} e */
+function outage(e) {
+  if (!e.began) return "";
+  const saw = (e.vague && page.reel.sawLeader(e.began.at)) || Infinity;
+  if (e.began.at - saw > unseenAfter)
+    return ", " + t("live.election.most", { took: duration(e.at - saw) });
+  const how = { took: duration(e.took), name: page.reel.name(e.began.node) },
+    took = t(e.vague ? "live.election.least" : "live.election.how", how);
+  return ", " + took + words.because(e.reason);
 }
 
 const wall = (/** @type {number} */ at) => dated(page.reel.wall(at), true);
@@ -442,7 +445,7 @@ for (const [tone, kinds] of Object.entries({
 
 /** Lists what happened, in the order of the members' own clocks; what a server does again and again is counted. */
 function events() {
-  const all = page.reel.events,
+  const all = [...page.reel.older, ...page.reel.events],
     every = $("every").checked,
     key = words.lang + every + all.length + "/" + all.at(-1)?.key;
   const list = $("events");
@@ -637,6 +640,9 @@ function listen() {
     $("file").value = ""; // so that the same file can be chosen again
   };
   $("filter").oninput = show;
+  new ResizeObserver(() =>
+    document.documentElement.style.setProperty("--bar", $("bar").offsetHeight + "px"),
+  ).observe($("bar"));
   dark.addEventListener("change", dress);
   document.addEventListener("pick", (e) => {
     page.selected = /** @type {CustomEvent} */ (e).detail.server;
@@ -656,7 +662,7 @@ function listen() {
   for (const id of ["elections", "events"])
     $(id).onclick = (/** @type {MouseEvent} */ e) => {
       const at = Number(/** @type {HTMLElement} */ (e.target).closest("li")?.dataset.at);
-      if (at) seek(Math.min(page.reel.after(at), page.reel.end - (page.recording ? 0 : 1)));
+      if (at > 0) seek(Math.min(page.reel.after(at), page.reel.end - (page.recording ? 0 : 1)));
     };
   $("events").onkeydown = (/** @type {KeyboardEvent} */ e) => {
     const way = { ArrowDown: 1, ArrowUp: -1 }[e.key],

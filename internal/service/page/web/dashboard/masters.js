@@ -17,22 +17,33 @@ const filter = () => $("filter").value.trim().toLowerCase();
 /** Reports whether one of the names matches the filter. @param {(string|undefined)[]} names */
 const matches = (names) => names.some((x) => x?.toLowerCase().includes(filter()));
 
+/** @typedef {{leases?: number, queues?: Queue[], queues_cut?: boolean, vacant?: Change[], vacant_cut?: boolean}} Held */
+
+/** Returns the last changes of the elections that have no master. @param {Held} [look] */
+export const vacancies = (look) =>
+  (look?.vacant ?? []).filter((c) => !look?.queues?.some((q) => q.name === c.election));
+
+/** A date, which may be only an upper bound. @param {number} [ms] @param {boolean} [before] */
+const date = (ms, before) =>
+  !ms ? "" : before ? t("live.before", { when: dated(new Date(ms)) }) : dated(new Date(ms));
+
 /**
  * Shows what clients hold by their leases.
- * @param {{leases?: number, queues?: Queue[], queues_cut?: boolean, vacant?: Change[]}|undefined} look of the best informed member
+ * @param {Held|undefined} look of the best informed member
  * @param {boolean} led whether the cluster serves, and that look is current
  * @param {Outage[]} outages
  */
 export function showMasters(look, led, outages) {
   const queues = look?.queues ?? [],
     vacant = (/** @type {boolean} */ unplanned) =>
-      (look?.vacant ?? [])
-        .filter((c) => !!c.unplanned === unplanned && !queues.some((q) => q.name === c.election))
+      vacancies(look)
+        .filter((c) => !!c.unplanned === unplanned)
         .map((c) => ({ name: c.election, lease: "", waiting: 0, since_ms: c.at_ms, ended: c }));
   /** @type {Queue[]} */
   const known = [...vacant(true), ...queues, ...vacant(false)],
     wanted = filter(),
-    all = known.filter((q) => matches([q.name, q.value, ...(q.next ?? [])])),
+    master = (/** @type {Queue} */ q) => (queues.includes(q) ? q.value : t("live.leases.vacant")),
+    all = known.filter((q) => matches([q.name, master(q), ...(q.next ?? [])])),
     body = $("queues");
   $("p-leases").hidden = look?.leases === undefined; // older recordings have none
   if (look?.leases === undefined) return;
@@ -41,6 +52,7 @@ export function showMasters(look, led, outages) {
   $("queues-note").textContent = [
     !known.length ? t("live.leases.none") : !all.length ? t("live.leases.unmatched") : "",
     look.queues_cut && wanted ? t("live.leases.oldest", { n: queues.length }) : "",
+    look.vacant_cut ? t("live.leases.vacant.cut", { n: look.vacant?.length ?? 0 }) : "",
     known.length && !led ? t("live.leases.stale") : "",
   ]
     .join(" ")
@@ -56,12 +68,11 @@ export function showMasters(look, led, outages) {
     row.className = kind;
     texts.forEach((x, i) => cell(row, i, x));
   };
-  const date = (/** @type {number|undefined} */ ms) => (ms ? dated(new Date(ms)) : "");
   for (const q of all) {
-    const master = queues.includes(q) ? (q.value ?? "") : t("live.leases.vacant"),
-      holder = [q.name, master, date(q.since_ms), q.token ?? "", q.lease];
+    const since = date(q.since_ms, !queues.includes(q) && q.ended?.before),
+      holder = [q.name, master(q) ?? "", since, q.token ?? "", q.lease];
     add(led && q.master ? "rules" : "", [...holder, q.waiting, successors(q)]);
-    const why = q.ended && date(q.ended.at_ms) + " " + cause(q.ended, outages);
+    const why = q.ended && date(q.ended.at_ms, q.ended.before) + " " + cause(q.ended, outages);
     if (why) add(q.ended?.unplanned ? "why bad" : "why", [why]);
   }
   while (body.childElementCount > k) body.lastElementChild.remove();
@@ -77,7 +88,7 @@ function successors(q) {
 
 /** The beginning of a term, which has a token; the end of one, which has a reason; or both.
  * @typedef {{at_ms: number, election: string, to: string, token?: string,
- *   from: string, reason?: string, detail?: string, unplanned?: boolean, ttl_ms?: number}} Change */
+ *   from: string, reason?: string, detail?: string, unplanned?: boolean, ttl_ms?: number, before?: boolean}} Change */
 
 /** Lists the last changes of master that match the filter. @param {Change[]} known the newest first @param {Outage[]} outages */
 export function showMasterChanges(known, outages) {
@@ -92,7 +103,7 @@ export function showMasterChanges(known, outages) {
       el(
         "li",
         { className: c.unplanned ? "bad" : "" },
-        el("time", {}, dated(new Date(c.at_ms))),
+        el("time", {}, date(c.at_ms, c.before)),
         el("p", {}, el("b", {}, outcome(c)), c.reason ? " " + cause(c, outages) : ""),
       ),
     ),
@@ -118,6 +129,6 @@ function cause(c, outages) {
       (o) => o.took > outageMin && c.at_ms > o.until - o.took - near && c.at_ms < o.until + near,
     );
   if (outage && (c.reason === "lost" || c.reason === "stalled"))
-    why = t("live.ended.outage", { took: duration(outage.took) });
+    why = t("live.ended.outage", { took: duration(outage.took), until: date(outage.until) });
   return t("live.change.ended", { name: c.from || "–", why });
 }

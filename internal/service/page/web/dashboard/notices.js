@@ -92,10 +92,14 @@ export function troubles(reel, s, quorums) {
   const says = [];
   const names = (/** @type {number[]} */ ids) => ids.map((id) => reel.name(id)).join(", ");
   const lost = s.leaderless > oldAfter; // who is not reached from here may still be led, and lead
+  const outage = lost ? reel.outage(s.now) : undefined,
+    when = outage?.began && dated(reel.wall(outage.began.at)),
+    since = when ? [t(outage?.vague ? "live.since.vague" : "live.since", { when })] : [];
   for (const q of quorums)
     if (lost && q.answer < q.need)
       says.push([
         t("live.quorum", { a: q.answer, b: q.of, need: q.need }),
+        ...since,
         t("live.quorum.do", { lost: names(q.lost), n: q.need - q.answer }),
         t("live.quorum.last"),
       ]);
@@ -122,7 +126,8 @@ export function troubles(reel, s, quorums) {
           ]
         : [t("live.differs", { name: d.member.name, index: d.index }), t("live.differs.do")],
     );
+  const ago = seconds(Math.max(s.leaderless, outage?.took ?? 0));
   if (!says.length && lost)
-    says.push([t("live.leaderless", { ago: seconds(s.leaderless) }), t("live.leaderless.do")]);
+    says.push([t("live.leaderless", { ago }), ...since, t("live.leaderless.do")]);
   return says;
 }

@@ -44,6 +44,10 @@ const becomes = {
   became_leader: "leader",
 };
 
+/** Reports whether a member that answers knows a leader. @param {Frame} f */
+const led = (f) =>
+  f.members.some((m) => !m.trouble && m.look?.status.leader?.name && !m.look.status.fault);
+
 /** Frames, events and what follows from them. */
 export class Reel {
   /** @param {number} [kept] for how long frames are kept, in ms */
@@ -122,8 +126,6 @@ export class Reel {
 
   /** Records what the time between two frames means: the roles are lost, or nobody led. @param {Frame} a @param {Frame} b */
   noteGap(a, b) {
-    const led = (/** @type {Frame} */ f) =>
-      f.members.some((m) => !m.trouble && m.look?.status.leader?.name && !m.look.status.fault);
     const last = this.gaps.at(-1);
     if (b.at - a.at > unseenAfter) for (const id of this.points.keys()) this.lose(id, a.at);
     else if (!led(a) && !led(b)) {
@@ -600,7 +602,18 @@ export class Reel {
   /** Elections that ended up to a moment, newest first. @param {number} at */
   elections(at) {
     const all = electionsOf([...this.older, ...this.events]);
-    return all.filter((e) => e.at >= 0 && e.at <= at).reverse();
+    return all.filter((e) => e.at <= at).reverse();
+  }
+
+  /** The time without a leader up to a moment, as an election that would end it then. @param {number} at */
+  outage(at) {
+    const end = /** @type {Event} */ ({ at, kind: "became_leader", node: -1, term: Infinity });
+    return electionsOf([...this.older, ...this.events.filter((e) => e.at <= at), end]).at(-1);
+  }
+
+  /** The last moment before another at which this page saw a leader. @param {number} at */
+  sawLeader(at) {
+    return this.frames.findLast((f) => f.at < at && led(f))?.at;
   }
 
   /** The first moment whose frame shows what followed an event, or the event's own if that was not seen. @param {number} at */
