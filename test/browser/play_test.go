@@ -220,7 +220,8 @@ func TestFreePlay_RefusalHasAReason(t *testing.T) {
 		b.runFor(1000)
 		b.until(`document.querySelector("#events .answered")`, `document.getElementById("events").innerText`)
 		for _, line := range js[[]string](b, `[...document.querySelectorAll("#events .answered.refused")].map(e => e.textContent)`) {
-			if refused++; !regexp.MustCompile(`refused: \w+ \w+`).MatchString(line) {
+			if refused++; !regexp.MustCompile(`refused: \w+ \w+`).MatchString(line) ||
+				strings.Contains(line, "too few") && !strings.Contains(line, "only after 3 s") { // all of them answer
 				t.Errorf("%d ms after the heal: %q", after, line)
 			}
 		}

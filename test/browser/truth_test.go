@@ -3,12 +3,42 @@
 package browser
 
 import (
+	_ "embed"
 	"fmt"
 	"strings"
 	"testing"
 
 	"veche/internal/dev/testenv"
+	"veche/internal/sim"
+	"veche/internal/sim/model/scenes"
 )
+
+//go:embed testdata/ticks.js
+var ticks string
+
+// Goal: without a rule, no guarantee has a tick that the picture contradicts. Method: play the scene of each rule, and
+// judge the logs and roles anew at each moment.
+func TestPromises_TickNothingThatThePictureBreaks(t *testing.T) {
+	testenv.Parallel(t)
+	b, _ := openModel(t, "#s=free&l=en")
+	b.size(1440, 900)
+	b.key("5") // the other panels would only take time
+	b.press("#promises summary")
+	b.mustSay("#promises ul", "Majority Of Disks")
+	contradicted := 0
+	for _, rule := range sim.Rules {
+		got := js[struct {
+			Wrong          []string
+			Contradictions int
+		}](b, fmt.Sprintf("(%s)(%q)", ticks, rule.Name))
+		if contradicted += min(got.Contradictions, 1); len(got.Wrong) > 0 {
+			t.Errorf("without %s, these have a tick: %q", rule.Name, got.Wrong)
+		}
+	}
+	if contradicted <= len(sim.Rules)/2 { // some rules cost only availability, and two leaders may be gone at once
+		t.Errorf("the picture has contradicted a guarantee in only %d scenes", contradicted)
+	}
+}
 
 // Goal: no guarantee has a tick that is broken, or that a lying disk keeps from being checked.
 func TestPromises_TickOnlyWhatIsChecked(t *testing.T) {
@@ -97,4 +127,93 @@ func TestPhone_HasAnotherRunAndThePauses(t *testing.T) {
 		b.choose("#box", way)
 	}
 	b.until(`/[#&]seed=\d/.test(location.hash)`, "location.hash")
+}
+
+// Goal: the challenge states its task and offers its control, and its winner is told also if another guarantee has
+// broken first.
+func TestLab_TellsTheWinnerOfTheChallenge(t *testing.T) {
+	testenv.Parallel(t)
+	b, _ := openModel(t, "#s=challenge&l=en")
+	b.size(375, 553)
+	b.runToBeat("yours")
+	b.mustSay("#beat-text", "apply different values.*Break it")
+	b.choose("#tries", "Break it")
+	b.mustSay("#box", "Election restriction")
+	later[bool](b, `veche.open("challenge", {without: ["election-restriction"]}).then(() => true)`)
+	b.runToBeat("yours")
+	for _, lines := range []string{`"split {S1 S2 S3}|{S4 S5}", "put x 2 @S1"`, `"crash S1", "crash S2", "heal"`} {
+		js[bool](b, `[`+lines+`].every(line => !veche.run.act(line))`)
+		b.runFor(100)
+	}
+	first := js[string](b, `(r => {
+		for (let k = 0; k < 2000 && !r.state.broken.length; k++) k % 200 || r.act("elect S5"), r.on(r.state.now + 1);
+		veche.frame();
+		return r.state.broken.map(x => x.promise).join();
+	})(veche.run)`)
+	if first != "Leader Completeness" {
+		t.Fatalf("these have broken first: %q", first)
+	}
+	b.runFor(500)
+	b.mustSay("#toast", "Two servers applied different values")
+}
+
+// Goal: a side of a split counts only the servers that run.
+func TestDrawing_CountsNoDeadServer(t *testing.T) {
+	testenv.Parallel(t)
+	b, _ := openModel(t, "#s=free&l=en&seed=7&a=0:start;1000:split+{S1+S2}|{S3+S4+S5}&t=1100")
+	const sides = `[...document.querySelectorAll("#cluster .v-land")].filter(e => e.getClientRects().length)
+		.map(e => e.nextSibling.textContent).sort().join(", ")`
+	b.until(sides+` === "2 of 5, 3 of 5"`, sides)
+	js[bool](b, `!veche.run.act("crash S3")`)
+	b.runFor(10)
+	b.until(sides+` === "2 of 5, 2 of 5" && !document.querySelector("#cluster .v-most")`, sides)
+}
+
+// Goal: on a small phone, each step of each scene leaves the cluster 200 px, and all controls can be scrolled to.
+func TestPhone_LeavesTheClusterItsRoom(t *testing.T) {
+	testenv.Parallel(t)
+	for _, view := range []struct{ lang, all string }{{"ru", ""}, {"en", "yes"}} {
+		b, _ := openModel(t, "#s=challenge")
+		b.size(375, 553)
+		lang := view.lang
+		js[bool](b, fmt.Sprintf(`localStorage.setItem("veche.all", %q), true`, view.all))
+		for _, scene := range scenes.All() {
+			if len(scene.Beside) > 0 {
+				continue // it shows several small rings
+			}
+			cramped := js[string](b, fmt.Sprintf(`veche.open(%q, {lang: %q}).then(() => {
+				for (const r = veche.run; !r.state.ended && !r.state.failed; ) {
+					r.on(Infinity, {stop: true});
+					veche.frame();
+					const height = document.getElementById("cluster").getBoundingClientRect().height;
+					scrollTo(0, 1e6);
+					const below = document.getElementById("play").getBoundingClientRect().bottom - innerHeight;
+					if (height < 200 || below >= 1 || getComputedStyle(document.body).overflowY !== "auto")
+						return r.state.beat + " leaves " + height + " px, and the controls are " + below + " px below the window";
+				}
+				return "";
+			})`, scene.ID, lang))
+			if cramped != "" {
+				t.Errorf("%s in %v: %s", scene.ID, view, cramped)
+			}
+		}
+		b.playThere(map[string]string{"": "master-crash", "yes": "challenge"}[view.all], lang)
+		b.screen("small-phone-" + lang + view.all)
+	}
+}
+
+// Goal: without a keyboard, a reader compares two branches, and finds the way back from all panels.
+func TestPhone_ComparesAndShowsLess(t *testing.T) {
+	testenv.Parallel(t)
+	b, _ := openModel(t, "#s=replica-crash&l=en")
+	b.size(375, 553)
+	const easy = `document.documentElement.classList.contains("easy")`
+	b.until("!"+easy, easy)
+	b.runToBeat("crashed")
+	b.choose("#tries", "S3 and S5")
+	b.choose("#tries", "Compare")
+	b.until(`document.querySelector("#branches .beside")`, `document.getElementById("branches").innerHTML`)
+	b.press("#scene")
+	b.choose("#box", "Show less")
+	b.until(easy, easy)
 }

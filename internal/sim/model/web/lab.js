@@ -11,7 +11,6 @@ import "./linktable.js";
 const { t, has, promise } = words;
 
 /** @typedef {import("./links.js").Link} Link */
-/** @typedef {import("../../web/shared/types.js").State} State */
 
 /**
  * Opens the switches.
@@ -101,14 +100,14 @@ export async function stripes(without) {
  * The challenge: two servers that apply different values. Keeps the shortest run
  * as a link, by how many actions and rules it took. If somebody emptied the disks
  * instead, it says what that means.
- * @param {State} s
+ * @param {boolean} won
  * @param {Link} link of the run
  */
-export async function challenge(s, link) {
+export async function challenge(won, link) {
   await words.setLang("", "lab");
   if (!link.without.length && link.actions.some((a) => /^(wipe|rot) /.test(a.command)))
     return toast(t("ui.disks"), 15000);
-  if (!s.broken.some((b) => /State Machine/.test(b.promise))) return;
+  if (!won) return;
   const cost = link.actions.length + link.without.length;
   const best = Number(kept.get("challenge.cost")) || Infinity;
   if (cost < best) {

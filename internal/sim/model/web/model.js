@@ -58,8 +58,7 @@ export class Model {
   /** @type {State|null} */
   shadow = null;
   due = false;
-  /** @type {Branch|null} */
-  told = null; // the branch that met the challenge
+  told = ""; // the branch that has last broken a guarantee, and whether that has met the challenge
   saving = 0;
   named = false; // the promises beyond the paper's have their names
   /** @type {import("./presenter.js").Presenter|undefined} */
@@ -171,7 +170,7 @@ export class Model {
     $("odds")?.remove();
     this.line.said = "";
     this.selected = 0;
-    const story = this.info?.beats.length && !this.info.beside.length;
+    const story = this.info?.beats.length && !this.info.beside.length && l.scene !== "challenge";
     this.panels.begin(Boolean(story) && !l.actions.length); // a branch needs its lanes
     this.story.clear();
     if (l.scene === "free" && !l.actions.length) this.run.act("start");
@@ -468,13 +467,12 @@ export class Model {
       this.named = true;
       setLang("", "lab").then(() => this.retell());
     }
-    if (
-      s.broken.length &&
-      (s.left || this.link.scene === "free") &&
-      this.told !== this.run.branch
-    ) {
-      this.told = this.run.branch;
-      import("./lab.js").then((lab) => lab.challenge(s, this.here()));
+    const won = s.broken.some((b) => b.promise === "State Machine Safety"),
+      result = [this.shown, this.run.branch.id, won].join(),
+      played = s.left || ["free", "challenge"].includes(this.link.scene);
+    if (s.broken.length && played && this.told !== result) {
+      this.told = result;
+      import("./lab.js").then((lab) => lab.challenge(won, this.here()));
     }
   }
 
@@ -578,6 +576,7 @@ export class Model {
           this.stops = !this.stops;
           this.buttons();
         },
+        ...(this.panels.told && kept.get("all") && { "ui.less": () => this.panels.all() }),
       },
     );
   }

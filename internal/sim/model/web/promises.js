@@ -15,6 +15,9 @@ const chips = [
   ["LIN", "Linearizability"],
 ];
 
+/** The checks of these look at each change, and so hold whatever else has broken. */
+const independent = ["Election Safety", "Log Matching"];
+
 /** The others that a world watches; they and their names are fetched when the list is opened. @type {string[]} */
 let others = [];
 
@@ -85,24 +88,30 @@ export class Promises extends Drawing {
       words = this.words_;
     if (!s || !words) return;
     const losses = (this.history_?.marks ?? []).filter((m) => m.at <= s.now && m.what in excused),
-      key = words.lang + losses.length + s.broken.map((b) => b.promise + b.how).join();
+      lawless = s.without.length + s.broken.length > 0,
+      key = words.lang + losses.length + lawless + s.broken.map((b) => b.promise + b.how).join();
     if (key === this.shown) return;
     this.shown = key;
     const how = new Map(s.broken.map((b) => [b.promise, words.breach(b.promise, b.how)]));
     for (const b of s.broken)
       if (under[b.promise] && !how.has(under[b.promise]))
         how.set(under[b.promise], words.breach(b.promise, b.how));
+    // The world checks most guarantees only at some steps, and relies on the rules and on the paper's in between.
+    const shaken = chips.some(([, name]) => how.has(name)),
+      unsure = (/** @type {string} */ name) =>
+        chips.some((c) => c[1] === name) ? shaken && !independent.includes(name) : lawless;
     for (const { chip, name, short } of this.chips) {
       const bad = how.get(name),
-        full = words.promise(name);
-      chip.className = bad === undefined ? "v-holds" : "v-broken";
-      chip.textContent = bad === undefined ? "✓ " + short : "✗ " + full;
+        full = words.promise(name),
+        holds = unsure(name) ? "unsure" : "holds";
+      chip.className = bad === undefined ? "v-" + holds : "v-broken";
+      chip.textContent = bad === undefined ? (unsure(name) ? "? " : "✓ ") + short : "✗ " + full;
       chip.title = full + (bad ? ": " + bad : "");
       chip.setAttribute(
         "aria-label",
         full +
           ": " +
-          words.t(bad === undefined ? "promises.holds" : "promises.broken") +
+          words.t(bad === undefined ? "promises." + holds : "promises.broken") +
           (bad ? ": " + bad : ""),
       );
     }
@@ -121,9 +130,10 @@ export class Promises extends Drawing {
       ...[...chips.map((c) => c[1]), ...own].map((name) => {
         const item = document.createElement("li"),
           bad = how.get(name);
-        const unchecked = bad === undefined && losses.some((m) => excused[m.what].test(name)),
+        const lost = losses.some((m) => excused[m.what].test(name)),
+          unchecked = bad === undefined && (lost || unsure(name)),
           mark = unchecked ? "? " : bad === undefined ? "✓ " : "✗ ",
-          why = unchecked ? words.t("promises.unchecked") : bad;
+          why = unchecked ? words.t(lost ? "promises.unchecked" : "promises.unsure") : bad;
         item.className = unchecked ? "" : bad === undefined ? "v-holds" : "v-broken";
         item.textContent = mark + words.promise(name) + (why ? ": " + why : "");
         return item;

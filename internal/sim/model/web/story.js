@@ -152,6 +152,7 @@ export class Line {
           { click: () => this.m.take(/** @type {Branch} */ (b.parent), false) },
           "↩ " + t("ui.branch.back"),
         ),
+        el("button", { click: () => this.m.compare() }, t("ui.branch.compare")),
       );
     else if (s.failed || (this.m.info && !this.m.own()))
       kids.push(el("button", { click: () => this.m.asTold() }, "↩ " + t("ui.failed.back")));
@@ -175,6 +176,8 @@ export class Line {
         kids.push(e);
       }
     }
+    if (this.m.link.scene === "challenge")
+      kids.push(el("button", { click: () => this.m.lab() }, t("ui.lab")));
     const { spread } = this.m.telling;
     if (spread) kids.push(el("button", { click: () => this.m.find(true) }, spread));
     $("tries").replaceChildren(...kids);

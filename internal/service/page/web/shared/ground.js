@@ -184,7 +184,7 @@ export class Ground {
     const key =
       s.links.map((l) => [l.from, l.to, l.cut, r1(l.slow)].join()).join(";") +
       [...places].map(([id, p]) => id + ":" + r1(p.x) + "," + r1(p.y)).join() +
-      s.servers.map((v) => v.voters.length + v.part).join() +
+      s.servers.map((v) => v.voters.length + v.part + v.up).join() +
       t("role.leader");
     if (key === this.key) return;
     this.key = key;
@@ -226,7 +226,9 @@ export class Ground {
             votersOf(s.servers.filter((v) => group.includes(v.id))) ?? votersOf(s.servers) ?? [];
         const R = at[0].r,
           f = at[0].f;
-        const n = group.filter((id) => voters.includes(id)).length,
+        const n = s.servers.filter(
+            (v) => v.up && group.includes(v.id) && voters.includes(v.id),
+          ).length,
           most = n * 2 > voters.length;
         const word = voters.length ? t(most ? "cluster.most" : "cluster.few") : "",
           half = wide(word, f * 0.82, 600) / 2,
