@@ -22,7 +22,7 @@ where it is. To move that, restart it, or give the candidates a --priority.`
 
 // mastersStay follows a transfer in a cluster that has masters.
 const mastersStay = "That has moved Raft's leader, and the masters stay. To move a master, restart it; " +
-	"see docs/operate/troubleshooting.md#manual-failover."
+	"see docs/operate/troubleshooting.md#force-a-manual-failover."
 
 func transferCommand() *cobra.Command {
 	var m memberCall

@@ -36,6 +36,8 @@ func TestSite_SearchFindsTheAnswer(t *testing.T) {
 		"manual failover": "troubleshooting.html", "disk full": "troubleshooting.html",
 		"no master": "troubleshooting.html#there-is-no-master", "phoenix": "elixir.html",
 		"getting started": "tutorial.html", "job runs twice": "troubleshooting.html#the-job-runs-twice",
+		"release a stuck lock": "troubleshooting.html#release-a-stuck-lock", "quick start": "tutorial.html",
+		"force a failover": "#force-a-manual-failover", "who is the master": "monitoring.html#who-is-the-master",
 	} {
 		b.visit(site + "/?search=" + strings.ReplaceAll(question, " ", "%20"))
 		const first = `document.querySelector("#mdbook-searchresults a")`
