@@ -36,9 +36,9 @@ func Unused() { "unused" }`,
 	"a/testdata/one.txt":           "first data",
 	"a/testdata/two.txt":           "second data",
 	"a/testdata/stories/x.txt":     "unnamed data",
-	"pages/one.md":                  "first page",
-	"pages/two.md":                  "second page",
-	"pages/three.md":                "third page",
+	"pages/one.md":                 "first page",
+	"pages/two.md":                 "second page",
+	"pages/three.md":               "third page",
 	"deploy/units/a.service":       "a unit",
 }
 
