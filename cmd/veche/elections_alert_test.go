@@ -45,7 +45,9 @@ func TestElections_Alert(t *testing.T) {
 		expect("1m nightly", cli.Failed, `The last run was on "a": no room`)
 		expect("1h lock", cli.Failed, "none is recorded")
 		expect("1h nighty", cli.Failed, "check the name")
-		for _, line := range []string{"1h", "0s nightly", "1h nightly --watch", "1h nightly --history", "1h nightly -o json"} {
+		for _, line := range []string{
+			"1h", "0s nightly", "1h nightly --watch", "1h nightly --history", "1h nightly -o json",
+		} {
 			expect(line, cli.Usage, "--succeeded-within")
 		}
 

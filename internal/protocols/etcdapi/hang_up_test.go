@@ -19,7 +19,7 @@ func TestReturns_AreLimited(t *testing.T) {
 	}
 }
 
-// Goal: connections from before the trouble are not limited, so any number of clients can leave a failed member at once.
+// Goal: connections from before the trouble are not limited, so any number of clients leave a failed member at once.
 func TestReturns_BeginWithTheTrouble(t *testing.T) {
 	var r returns
 	for _, x := range []struct{ second, leaderless, want time.Duration }{

@@ -5,7 +5,7 @@ import "slices"
 // partOfRun reports whether p may have work of a run. A daemon has said that it has none, unless it is a stray.
 func (p Process) partOfRun() bool { return (!p.Daemon || p.stray) && !p.idle() }
 
-// Begin notes the daemons that are there before the command. A health check has left them, even if it has lost its mark.
+// Begin notes the daemons that precede the command. A health check has left them, even if it has lost its mark.
 func (s *Stop) Begin(look Look) {
 	for _, p := range look.where(func(p Process) bool { return p.Daemon }) {
 		s.exempt[p.Session] = true

@@ -68,7 +68,7 @@ func (t Term) EndedEarlier() bool {
 	return !t.Dated && t.Until != 0 && (t.Reason == Lost || t.Reason == Stalled)
 }
 
-// Success is the detail of a term whose command has done its work. It is a stored form, which earlier releases write too.
+// Success is the detail of a term whose command has done its work. It is stored, and earlier releases write it too.
 const Success = "the command ended with code 0"
 
 // Succeeded reports whether the term's command has done its work.
