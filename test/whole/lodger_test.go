@@ -172,7 +172,8 @@ func (l *lodger) watch(ctx context.Context, from int64, which int) {
 // write puts values that need full-sized packets. The client takes its endpoints in turn. So writes at a fixed pace
 // could lead each of its attempts to renew, which it makes twice a second, to the same member.
 func (l *lodger) write(ctx context.Context) {
-	for wrote := time.Now(); ctx.Err() == nil; rest(ctx, rand.N(600*time.Millisecond)) {
+	for wrote := time.Now(); ctx.Err() == nil; {
+		began := time.Now()
 		soon, cancel := context.WithTimeout(ctx, 3*time.Second)
 		res, err := l.client.Put(soon, l.key, strings.Repeat("v", 2000), clientv3.WithPrevKV())
 		if cancel(); time.Since(wrote) > lodgerTTL {
@@ -181,6 +182,9 @@ func (l *lodger) write(ctx context.Context) {
 		} else if err == nil {
 			wrote = time.Now()
 			l.written.Store(res.PrevKv.Version + 1)
+		}
+		if err == nil || time.Since(began) < time.Second { // after a timeout, a rest would count as time without writes
+			rest(ctx, rand.N(600*time.Millisecond))
 		}
 	}
 }
