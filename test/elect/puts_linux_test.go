@@ -16,7 +16,7 @@ func TestErase_DeletesWithinATerm(t *testing.T) {
 	for _, where := range []string{"--local", "--endpoints=" + bed.Members[0].ClientAddr()} {
 		m := bed.Add(fmt.Sprint("a", len(bed.Members)))
 		m.Env = []string{"VECHE_ERASE=1"}
-		a := m.Elect(where)
+		a := m.Elect(where, "--ttl=10m") // a renewal would add a line
 		a.Expect("erases")
 		token := a.Win("job")
 		a.Say("put 1 job %d k v\nerase 2 job %[1]d k\nerase 3 job %[1]d k\nput 4 job %[1]d k w", token)
