@@ -36,7 +36,8 @@ func TestDashboard_ExplainsALossOfQuorum(t *testing.T) {
 		locks.Win(fmt.Sprint("lock/", k))
 	}
 	b.mustSay("#changes", "lock/29")
-	b.mustSay("#queues", `^job\s+no master\s+20.*\n.*The term of app ended: its lease ran out, and the cluster had no leader for`)
+	b.mustSay("#queues",
+		`^job\s+no master\s+before 20.*\n.*The term of app ended: its lease ran out, and the cluster had no leader for`)
 	b.picture(artifacts(t), "after-quorum", "light", 1400)
 
 	// A click shows the moment after its event, in a recording and live.
