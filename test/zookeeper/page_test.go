@@ -20,7 +20,7 @@ func TestPage_ExamplesRun(t *testing.T) {
 		return
 	}
 	blocks := func(language string, n int) []string {
-		return testenv.CodeBlocks(t, "../../docs/zookeeper/clients.md#quick-start", language, n)
+		return testenv.CodeBlocks(t, "../../docs/zookeeper/clients.md#connect-a-first-client", language, n)
 	}
 	dir := t.TempDir()
 	testenv.Check(t, os.WriteFile(filepath.Join(dir, "Master.java"), []byte(blocks("java", 1)[0]), 0o600))
