@@ -20,7 +20,7 @@ declare -A reads=(
   [smoke]='units clients elect library postgres products zookeeper'
   [system]='units compat elect library previous products walkthrough zookeeper'
   [sizes]='units compat elect library mutants shortened whole zookeeper'
-  [mutants]='units elect library mutants postgres whole zookeeper'
+  [mutants]='units elect library mutants whole zookeeper'
   [etcd]=etcd [faults]='faults volumes' [soak]=faults [upgrade]=upgrade [kubernetes]=kubernetes [arm64]=arm64
   [zookeeper]=zookeeper [postgres]='units compat postgres' [takeover]=takeover [deploys]=takeover
   [clients]='units clients elect library' [runtimes]='clients elect library' # the guards repeat tests of other packages

@@ -174,7 +174,6 @@ func TestStore_RefusedStartEnds(t *testing.T) {
 	g.url = direct
 	began := time.Now()
 	refused := start("refused", "true")
-	defer time.AfterFunc(75*time.Second, func() { refused.Signal(syscall.SIGKILL) }).Stop() // if it waits for its period
 	refused.MustExit(69)
 	refused.Log.Await("veche: ", "refuses the user", "set --wait")
 	if time.Since(began) < 30*time.Second {
