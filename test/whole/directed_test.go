@@ -104,6 +104,34 @@ func TestLaggard_TellsWatchesOfASnapshot(t *testing.T) {
 	})
 }
 
+// Goal: a server that was down for long loads the newest snapshot, and not first the one that was offered to it.
+func TestLaggard_LoadsOneSnapshotAfterALongAbsence(t *testing.T) {
+	onService(t, features{servers: 3}, func(s *service, leader, laggard node) {
+		write := func() {
+			for range 20 {
+				leader.Put("filler", strings.Repeat("v", 50_000), 0)
+				s.must(s.compact(leader))
+				s.Pass(100 * time.Millisecond)
+			}
+		}
+		laggard.Kill()
+		write()
+		laggard.Delay(20*time.Millisecond, leader.Member)
+		laggard.Start()
+		leader.MustLog("offers its snapshot")
+		laggard.Kill()
+		s.Pass(35 * time.Second)
+		write()
+		leader.Put("last", "1", 0)
+		laggard.Start()
+		laggard.MustLog("loads the snapshot")
+		laggard.MustHave("last", "1")
+		if loads := strings.Count(laggard.Logs(), "loads the snapshot"); loads != 1 {
+			s.Errorf("it has loaded %d snapshots", loads)
+		}
+	})
+}
+
 // Goal: a user gets values from the disk by reads, by past events and by new ones, and gets nothing outside its role.
 func TestUser_GetsItsValuesFromDisk(t *testing.T) {
 	onService(t, features{servers: 1, users: true, valuesOnDisk: true}, func(s *service, n, _ node) {
