@@ -276,10 +276,12 @@ func (g *tenancy) judge(planned func(key string) bool) (followed int, calls map[
 		case what == "save":
 			saved[key] = detail
 		}
-		// A process of a node that wakes can run until it is halted, but not terminate/2.
+		// A process of a node that wakes can run until it is halted. It gets to terminate/2 only if it stops itself.
 		after, err := strconv.ParseInt(strings.Fields(words[4])[4], 10, 64)
-		if g.must(err); valid || what == "stop" || g.thawed == 0 || after < g.thawed {
+		if g.must(err); valid || what == "stop" && detail != "idle" || g.thawed == 0 || after < g.thawed {
 			g.must(judges[key].add(words[4]))
+		} else if what == "stop" {
+			g.t.Logf("%s has stopped itself when its node woke", key)
 		}
 	}
 	for key, j := range judges {
