@@ -10,9 +10,9 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// players uses the guide's module Game. Each function returns the games for which something was wrong.
+// players uses the guide's module Game. Each function that checks games returns those for which something was wrong.
 const players = `defmodule Play do
-	def run, do: elem(:supervisor.start_child(:tree, :veche.child_spec(%s)), 0)
+	def run(more \\ []), do: elem(:supervisor.start_child(:tree, :veche.child_spec([%s] ++ more)), 0)
 	def open(ids), do: Enum.reject(ids, &(Game.start(&1, :ann) == :ok and Game.join(&1, :bob) == [:ann] and
 		Game.start(&1, :cy) == {:error, :already_started}))
 	def have(player), do: Enum.reject(1..30, &(Game.exists?(&1) and player in Game.join(&1, :guest)))
@@ -22,6 +22,11 @@ const players = `defmodule Play do
 			Game.stop(id) == :ok and not Game.exists?(id) and not :erpc.call(node(pid), Process, :alive?, [pid])
 		end)
 	end
+	def idle(id) do
+		{:ok, pid} = :veche.await({:games, id}, 60_000)
+		Game.join(id, :dan)
+		:ok = GenServer.stop(pid, {:shutdown, :idle})
+	end
 	def until_spread do
 		spread = :veche_tenant.shards(:games) == 16
 		with [] <- have(:bob), do: if(spread, do: [], else: until_spread())
@@ -30,7 +35,8 @@ end`
 
 // Goal: the game server of the guide from Horde is no worse off than there. A game can be used once it is started, and
 // keeps its state while a node joins or stops. After its own stop it is gone for good, and after a kill it has its
-// last save. Method: compile the guide's module, and play on two nodes.
+// last save. With on_demand, it keeps its state over an idle stop. Method: compile the guide's module, and play on two
+// nodes.
 func TestElixir_GameFromHorde(t *testing.T) {
 	t.Parallel()
 	const page = erlangApp + "/../elixir.md#migrating-from-horde"
@@ -61,4 +67,7 @@ func TestElixir_GameFromHorde(t *testing.T) {
 	must(t, b.end(0))
 	a.until(`veche_tenant:shards(games) =:= 32`)
 	a.is(`{'Elixir.Play':have(bob), lists:all(fun 'Elixir.Game':'exists?'/1, lists:seq(31, 60))}`, "{[],true}")
+
+	a.is(`veche_tenant:stop(), veche_tenant:run(#{}), 'Elixir.Play':run([{on_demand, true}])`, "ok")
+	a.is(`[ok = 'Elixir.Play':idle(Id) || Id <- lists:seq(1, 30)], 'Elixir.Play':have(dan)`, "[]")
 }
