@@ -70,4 +70,5 @@ func TestElixir_GameFromHorde(t *testing.T) {
 
 	a.is(`veche_tenant:stop(), veche_tenant:run(#{}), 'Elixir.Play':run([{on_demand, true}])`, "ok")
 	a.is(`[ok = 'Elixir.Play':idle(Id) || Id <- lists:seq(1, 30)], 'Elixir.Play':have(dan)`, "[]")
+	a.is(`'Elixir.Play':idle(99), veche:get(<<"game-99">>)`, "{ok,undefined}") // it was never started
 }
