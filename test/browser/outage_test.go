@@ -89,7 +89,7 @@ func TestDashboard_DatesAnElection(t *testing.T) {
 		led + `[300, 1, "peer_lost", {peer: {id: "a2"}}], [300, 2, "became_pre_candidate"],
 			[9, 3, "started"], [8, 3, "leader_known", {peer: {id: "a1"}}]`: ", 300 ms after n3 began",
 		// A restart hides the start of the outage, unless the page has seen that.
-		`[19, 2, "started"], [18, 2, "became_pre_candidate"]`: "at least 18 s after n2 began",
+		`[19, 2, "started"], [18, 2, "became_pre_candidate"]`: "at least 18 s after n2 began .*a restart",
 		led + `[65, 2, "leader_gone"], [19, 2, "started"],
 			[18, 2, "became_pre_candidate"]`: ", 65 s after n2 began",
 		// A member that was down learns of an election late.

@@ -157,7 +157,7 @@ func TestLab_TellsTheWinnerOfTheChallenge(t *testing.T) {
 	b.mustSay("#toast", "Two servers applied different values")
 }
 
-// Goal: a side of a split counts only the servers that run.
+// Goal: a side of a split counts neither a dead server nor a paused one.
 func TestDrawing_CountsNoDeadServer(t *testing.T) {
 	testenv.Parallel(t)
 	b, _ := openModel(t, "#s=free&l=en&seed=7&a=0:start;1000:split+{S1+S2}|{S3+S4+S5}&t=1100")
@@ -167,6 +167,9 @@ func TestDrawing_CountsNoDeadServer(t *testing.T) {
 	js[bool](b, `!veche.run.act("crash S3")`)
 	b.runFor(10)
 	b.until(sides+` === "2 of 5, 2 of 5" && !document.querySelector("#cluster .v-most")`, sides)
+	js[bool](b, `!veche.run.act("pause S4 800ms")`)
+	b.runFor(10)
+	b.until(sides+` === "1 of 5, 2 of 5"`, sides)
 }
 
 // Goal: on a small phone, each step of each scene leaves the cluster 200 px, and all controls can be scrolled to.

@@ -184,7 +184,7 @@ export class Ground {
     const key =
       s.links.map((l) => [l.from, l.to, l.cut, r1(l.slow)].join()).join(";") +
       [...places].map(([id, p]) => id + ":" + r1(p.x) + "," + r1(p.y)).join() +
-      s.servers.map((v) => v.voters.length + v.part + v.up).join() +
+      s.servers.map((v) => v.voters.length + v.part + v.up + v.paused).join() +
       t("role.leader");
     if (key === this.key) return;
     this.key = key;
@@ -227,7 +227,7 @@ export class Ground {
         const R = at[0].r,
           f = at[0].f;
         const n = s.servers.filter(
-            (v) => v.up && group.includes(v.id) && voters.includes(v.id),
+            (v) => v.up && !v.paused && group.includes(v.id) && voters.includes(v.id),
           ).length,
           most = n * 2 > voters.length;
         const word = voters.length ? t(most ? "cluster.most" : "cluster.few") : "",
