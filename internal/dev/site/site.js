@@ -69,3 +69,23 @@
   new MutationObserver(unmark).observe(results, { childList: true });
   if (results.firstChild) unmark(); // a search in the address may have ended already
 }
+
+// The search also ignores "no" and "who", and so takes "no master" for "who is the master". A heading with the
+// question's own words therefore comes first.
+{
+  const results = /** @type {HTMLElement} */ (
+    document.getElementById("mdbook-searchresults")
+  );
+  const bar = /** @type {HTMLInputElement} */ (
+    document.getElementById("mdbook-searchbar")
+  );
+  const promote = () => {
+    const question = bar.value.trim().toLowerCase();
+    const best = [...results.children].find((result) =>
+      result.querySelector("a")?.textContent?.toLowerCase().includes(question),
+    );
+    if (best?.previousElementSibling) results.prepend(best);
+  };
+  new MutationObserver(promote).observe(results, { childList: true });
+  promote();
+}
