@@ -48,7 +48,10 @@ func main() {
 	}
 	signal.Notify(make(chan os.Signal, 1), os.Interrupt) // it ends the members, and so run, which cleans up
 	var err error
-	if o.only.MatchString(nameCounter) {
+	if o.profiles != "" {
+		err = os.MkdirAll(o.profiles, 0o750)
+	}
+	if err == nil && o.only.MatchString(nameCounter) {
 		err = run(o, os.Stdout, os.Stderr)
 	}
 	if err == nil && o.slices > 0 {
