@@ -172,6 +172,17 @@ func TestDrawing_CountsNoDeadServer(t *testing.T) {
 	b.until(sides+` === "1 of 5, 2 of 5"`, sides)
 }
 
+// Goal: the caption counts the servers that run as the sides of a split do.
+func TestStory_CountsNoPausedServer(t *testing.T) {
+	testenv.Parallel(t)
+	b, _ := openModel(t, "#s=challenge&l=en")
+	for _, action := range []string{"crash S4", "crash S5", "pause S3 10s"} {
+		js[bool](b, fmt.Sprintf(`!veche.run.act(%q)`, action))
+	}
+	b.runFor(10)
+	b.mustSay("#beat-text", "Only 2 of 5 voters run")
+}
+
 // Goal: on a small phone, each step of each scene leaves the cluster 200 px, and all controls can be scrolled to.
 func TestPhone_LeavesTheClusterItsRoom(t *testing.T) {
 	testenv.Parallel(t)

@@ -134,7 +134,7 @@ export class Line {
         .filter((v) => v.up && v.role === "leader")
         .map((v) => t("ui.facts.leads", { name: v.name, term: v.term })),
       voters = (chief(s) ?? s.servers.find((v) => v.up))?.voters ?? [],
-      n = s.servers.filter((v) => v.up && voters.includes(v.id)).length;
+      n = s.servers.filter((v) => v.up && !v.paused && voters.includes(v.id)).length;
     return [
       ...(leads.length ? leads : [t("ui.facts.nobody")]),
       ...(n && 2 * n <= voters.length ? [t("ui.facts.few", { n, of: voters.length })] : []),
