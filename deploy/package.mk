@@ -13,7 +13,7 @@ LIBRARY_PLATFORMS = windows/amd64 linux/386
 MANUAL = LICENSE *.md docs deploy clients examples
 # What the commands on those pages leave beside them, private keys included.
 LEFTOVERS = certs '*.key' '*.veche' 'data-*' _build priv __pycache__ '*.beam'
-NFPM = CGO_ENABLED=0 go run -trimpath github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.49.2
+NFPM = CGO_ENABLED=0 go run -trimpath github.com/goreleaser/nfpm/v2/cmd/nfpm@v2.48.0
 
 # The first of the usual directories that is on the PATH and can be written or made.
 USUAL_BIN = $(shell own="$$(go env GOPATH | cut -d: -f1)/bin"; for d in "$$own" "$$HOME/.local/bin" /usr/local/bin; do \
