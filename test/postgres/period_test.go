@@ -131,10 +131,12 @@ func TestStore_AlertsOfAFailedRun(t *testing.T) {
 	}
 	start(today, "good", "true").MustExit(0)
 	start(released, "old", "true").MustExit(0)
-	deaf := start(today, "deaf", "trap '' TERM; trap 'exit 0' USR1; echo runs; read -r _")
+	deaf := start(today, "deaf", "trap '' TERM; trap 'echo goes on' USR1; echo runs; read -r _ || read -r _")
 	deaf.Out.Expect("runs")
 	deaf.Signal(syscall.SIGTERM)
-	deaf.Signal(syscall.SIGUSR1)
+	deaf.Signal(syscall.SIGUSR1) // it may overtake SIGTERM, so it must not end the job
+	deaf.Out.Expect("goes on")
+	deaf.Say("")
 	deaf.MustExit(0)
 	g.sql(`insert into veche (kind, name, lease, revision, dated, ended, reason)
 		select 'term', convert_to('lock' || n, 'UTF8'), n, revision + n, 1000, 2000, 'finished'
