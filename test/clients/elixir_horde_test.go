@@ -44,8 +44,9 @@ func TestElixir_GameFromHorde(t *testing.T) {
 	_, options, _ := strings.Cut(testenv.PageText(t, page), "`{:veche, ")
 	options, _, _ = strings.Cut(options, "}`")
 	e.write(map[string]string{"game.ex": testenv.CodeBlocks(t, page, "elixir", 1)[0] + fmt.Sprintf(players, options)})
-	library := runIn(t, e.dir, append(e.env, "LC_ALL=C.UTF-8"), "elixir", "-pa", e.ebin, "-e",
-		`{:ok, _, []} = Kernel.ParallelCompiler.compile_to_path(["game.ex"], "."); IO.write(:code.lib_dir(:elixir))`)
+	env := append(e.env, "LC_ALL=C.UTF-8")
+	runIn(t, e.dir, env, "elixirc", "--warnings-as-errors", "-pa", e.ebin, "game.ex")
+	library := runIn(t, e.dir, env, "elixir", "-e", "IO.write(:code.lib_dir(:elixir))")
 	start := func(name string) *erlangShell {
 		n := e.node(name, e.ebin, e.place+", {ttl, 10000}", "-pa '"+library+"/ebin'")
 		n.is(`pong = net_adm:ping(a@localhost), veche_tenant:run(#{}), 'Elixir.Play':run()`, "ok")
