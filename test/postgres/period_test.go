@@ -131,10 +131,10 @@ func TestStore_AlertsOfAFailedRun(t *testing.T) {
 	}
 	start(today, "good", "true").MustExit(0)
 	start(released, "old", "true").MustExit(0)
-	deaf := start(today, "deaf", "trap '' TERM; trap 'echo goes on' USR1; echo runs; read -r _ || read -r _")
+	deaf := start(today, "deaf", "trap '' TERM; trap 'echo goes on' WINCH; echo runs; read -r _ || read -r _")
 	deaf.Out.Expect("runs")
 	deaf.Signal(syscall.SIGTERM)
-	deaf.Signal(syscall.SIGUSR1) // it may overtake SIGTERM, so it must not end the job
+	deaf.Signal(syscall.SIGWINCH) // it shows that SIGTERM has arrived, which one with a lower number would overtake
 	deaf.Out.Expect("goes on")
 	deaf.Say("")
 	deaf.MustExit(0)
