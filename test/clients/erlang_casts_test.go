@@ -51,9 +51,10 @@ func castToAClosingShard(master, sender *erlangShell) {
 		receive busy -> ok end`, "ok")
 	// The shard would close for only five seconds.
 	master.is(`Shard = veche_place:shard(tenants, 1), ok = veche:resign(Shard),
-		veche_trees:until(fun() -> is_tuple(element(3, veche_registry:lookup(Shard))) end),
-		[erlang:suspend_process(P) || P <- processes(),
-			process_info(P, initial_call) =:= {initial_call, {veche_closing, settle, 2}}]`, "[true]")
+		Settlers = fun() -> [P || P <- processes(),
+			process_info(P, initial_call) =:= {initial_call, {veche_closing, settle, 2}}] end,
+		veche_trees:until(fun() -> Settlers() =/= [] end),
+		[erlang:suspend_process(P) || P <- Settlers()]`, "[true]")
 	sender.is(`Cast = fun() -> veche:cast({tenants, Idle}, fun() -> Shell ! {handled, self()} end, 30000) end,
 		{veche:call(job, Cast, 60000), receive {handled, By} -> By =:= Old end}`, "{ok,true}")
 }
