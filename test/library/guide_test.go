@@ -13,7 +13,7 @@ import (
 	"veche/internal/dev/testenv"
 )
 
-// load submits small commands in order, and stops at the first error.
+// load submits commands of up to 32 KiB in order. After an error, it ends with the current thousand.
 func load(ctx context.Context, n *veche.Node, commands [][]byte) (err error) {
 	for part := range slices.Chunk(commands, 1000) {
 		results := make(chan error, len(part))
