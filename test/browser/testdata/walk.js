@@ -37,7 +37,7 @@ async (seed, steps) => {
     const texts = ["beat-text", "toast", "menu", "box"].map((id) => ($(id).checkVisibility() ? $(id).innerText : ""));
     for (const text of [...texts, ...[...$("events").children].map((e) => e.lastChild.textContent)]) {
       if (/does not come about|\{\w+\}|undefined|NaN|\[object|\b(ui|menu|say|event|reason)\.[a-z]/.test(text)) complain("raw text: " + text.slice(0, 200));
-      if (/could not be loaded|не загрузил|cannot be done|нельзя сделать/.test(text)) complain("a failure: " + text.slice(0, 200));
+      if (/could not be loaded|[Нн]е загрузил|This cannot be done:|Так нельзя:/.test(text)) complain("a failure: " + text.slice(0, 200));
     }
     for (const e of $("events").children) {
       const text = e.lastChild.textContent, needs = e.matches(".vote_granted, .vote_refused, .pre_vote_granted, .pre_vote_refused, .answered.refused");
