@@ -26,10 +26,13 @@ import (
 var changeKinds = map[string]raft.ChangeKind{"add-learner": raft.ChangeAddLearner, "add-voter": raft.ChangeAddVoter,
 	"promote": raft.ChangePromote, "demote": raft.ChangeDemote, "remove": raft.ChangeRemove}
 
-// newcomer returns an error if the server ever existed.
+// newcomer returns an error if the server ever existed, or if there is nothing to join yet.
 func (p *Player) newcomer(i int) error {
 	if p.world.nodes[i].part != partUnused {
 		return p.wrong(name(i) + " was there before")
+	}
+	if p.world.witness.cluster == (raft.ClusterID{}) {
+		return p.wrong("there is no cluster to join yet; wait for its first leader")
 	}
 	return nil
 }

@@ -231,3 +231,21 @@ func TestPhone_ComparesAndShowsLess(t *testing.T) {
 	b.choose("#box", "Show less")
 	b.until(easy, easy)
 }
+
+// Goal: before there is a cluster, no menu offers to start a new server, which could not start and would be blamed on
+// a guarantee.
+func TestMenu_OffersNoNewServerTooEarly(t *testing.T) {
+	testenv.Parallel(t)
+	b, origin := openModel(t, "#s=free&seed=7&n=5&set=spares+2&a=0:start&t=0&l=en")
+	b.rest()
+	b.menuOf(7)
+	b.mustSay("#menu", "A new server can join once")
+	b.menuOf(1)
+	if text := b.text("#menu"); !strings.Contains(text, "Kill") || strings.Contains(text, "Start the new server") {
+		t.Errorf("before there is a cluster, a server offers: %s", text)
+	}
+	b.runFor(1000)
+	b.menuOf(7)
+	b.mustSay("#menu", "Start the new server S7")
+	b.quietModel(origin)
+}

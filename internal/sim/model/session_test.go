@@ -3,6 +3,8 @@ package model_test
 import (
 	"bytes"
 	"encoding/binary"
+	"fmt"
+	"math/rand/v2"
 	"os"
 	"strings"
 	"testing"
@@ -246,6 +248,38 @@ func TestSession_WrongCommandsChangeNothing(t *testing.T) {
 	}
 	if b := s.AppendHappenings(nil); len(b) != 8 {
 		t.Errorf("%d bytes of happenings tell of what was refused", len(b))
+	}
+}
+
+// Goal: with all rules on and all disks kept, nothing that the menus offer breaks a guarantee, however early it comes.
+// Method: random actions, the first of which come before the cluster is founded. Some of them are refused.
+func TestSession_MenusBreakNoGuarantee(t *testing.T) {
+	actions := strings.Split("join A; join A; crash A; power-cut A; tear A; restart A; restart A; restart A; timeout A; "+
+		"pause A 800ms; put x 1 @A; get x @A; cut *>A; cut A>B; heal; slow-disk A 400ms; transfer A @B; "+
+		"change add-learner A @B; change add-voter A @B; change promote A @B; change demote A @B; change remove A @B", "; ")
+	joined, early, first := 0, 0, testenv.Seed(t)
+	for seed := first; seed < first+testenv.Size[uint64](500); seed++ {
+		r, s := rand.New(rand.NewPCG(seed, 0)), begin(t, fmt.Sprint(quick, "nodes 3\nspares 2\nseed ", seed))
+		server := func() string { return fmt.Sprint("S", 1+r.IntN(5)) }
+		done := []action{{0, "start"}}
+		do(t, s, "start")
+		for n := range 30 {
+			command := strings.NewReplacer("A", server(), "B", server()).Replace(actions[r.IntN(len(actions))])
+			done = append(done, action{s.Now(), command})
+			switch err := s.Do(command); {
+			case err == nil && strings.HasPrefix(command, "join"):
+				joined++
+			case err != nil && strings.Contains(err.Error(), "no cluster"):
+				early++
+			}
+			runTo(s, s.Now()+raft.Time(r.IntN(1+20*n))*ms)
+			if broken := s.AllBroken(); len(broken) > 0 {
+				t.Fatalf("seed %d: %+v after %v", seed, broken[0], done)
+			}
+		}
+	}
+	if joined == 0 || early == 0 {
+		t.Errorf("%d servers have joined, and %d came too early", joined, early)
 	}
 }
 

@@ -17,7 +17,7 @@ export function changesOf(s, v) {
   /** @type {Item[]} */
   const items = [];
   for (const x of s.servers)
-    if (x.part === "unused")
+    if (x.part === "unused" && s.commit)
       items.push({ label: t("menu.join", { n: x.name }), lines: ["join " + x.name] });
   if (!lead) return items;
   const offer = (/** @type {string} */ kind, /** @type {Server[]} */ who, key = kind) => {

@@ -47,7 +47,7 @@ const item = (key, p, ...lines) => ({ label: t("menu." + key, p), lines });
 /** What one may do to a server. @param {State} s @param {Server} v @param {number} value @returns {Item[]} */
 function ofServer(s, v, value) {
   const n = v.name;
-  if (v.part === "unused") return [item("join", { n }, "join " + n)];
+  if (v.part === "unused") return s.commit ? [item("join", { n }, "join " + n)] : [];
   if (v.part === "gone") return [];
   if (!v.up)
     return [
@@ -151,7 +151,8 @@ export function openMenu(aim, host) {
   }
   const gone = aim.kind === "server" && v?.part === "gone";
   const spare = host.state.servers.some((x) => x.part === "unused") ? " " + t("menu.spare") : "";
-  show(aim, title, items, host, gone ? t("menu.gone") + spare : t("menu.hover"));
+  const hint = aim.kind === "server" && !items.length ? "menu.early" : "menu.hover";
+  show(aim, title, items, host, gone ? t("menu.gone") + spare : t(hint));
 }
 
 /** @param {Aim} aim @param {string} title @param {Item[]} items @param {Host} host @param {string} hint */
