@@ -249,3 +249,14 @@ func TestMenu_OffersNoNewServerTooEarly(t *testing.T) {
 	b.mustSay("#menu", "Start the new server S7")
 	b.quietModel(origin)
 }
+
+// Goal: a removed server stops in good order, so the caption must not say that it has crashed.
+func TestStory_RemovedServerHasNotCrashed(t *testing.T) {
+	testenv.Parallel(t)
+	b, _ := openModel(t, "#s=membership&a=1500:change+remove+S3+@S2&t=2100&l=en")
+	b.rest()
+	b.mustSay("#beat-text", `Last event: S3 stops\.$`)
+	b.address("#s=membership&a=1500:change+remove+S3+@S2;2100:crash+S1&t=2101&l=en")
+	b.rest()
+	b.mustSay("#beat-text", `Last event: S1 has crashed\.$`)
+}

@@ -64,6 +64,12 @@ func (n *news) back(m newsMark) {
 	n.all, n.count = n.all[:min(m.all, len(n.all))], m.count
 }
 
+// justStopped reports whether the last happening is that a server has stopped for good.
+func (n *news) justStopped(id raft.NodeID) bool {
+	last := len(n.all) - 1
+	return last >= 0 && n.all[last].what == wasFault && n.all[last].kind == "stopped" && n.all[last].node == id
+}
+
 // tell adds a happening of this moment.
 func (s *Session) tell(h happening) {
 	n := &s.news
@@ -149,7 +155,8 @@ func (s *Session) struck(note string) {
 			continue
 		}
 		for _, f := range faults {
-			if strings.HasPrefix(how, f.how) {
+			// The simulator ends a server that stops for good by killing it, which is no crash.
+			if strings.HasPrefix(how, f.how) && (f.kind != "crashed" || !s.news.justStopped(id)) {
 				s.tell(happening{what: wasFault, kind: f.kind, node: id})
 			}
 		}

@@ -40,7 +40,8 @@ export function telling(id) {
 /** @typedef {import("../../web/shared/types.js").State} State */
 
 /** The kinds of happenings that the line tells in a run without captions. */
-const notable = /^(became_|committed|truncated|crashed|power_cut|paused|started|done|refused)/;
+const notable =
+  /^(became_|committed|truncated|crashed|power_cut|paused|started|stopped|done|refused)/;
 
 export class Line {
   /** @param {import("./model.js").Model} m */
