@@ -260,3 +260,12 @@ func TestStory_RemovedServerHasNotCrashed(t *testing.T) {
 	b.rest()
 	b.mustSay("#beat-text", `Last event: S1 has crashed\.$`)
 }
+
+// Goal: if an action of a link is refused, the run goes on without the rest of them, and the message says so.
+func TestLink_SaysWhatItLeavesOut(t *testing.T) {
+	testenv.Parallel(t)
+	b, _ := openModel(t, "#s=free&l=en")
+	b.address("#s=free&seed=7&n=3&set=spares+2&a=0:start;0:join+S4;20:crash+S1&t=60000&l=en")
+	b.mustSay("#toast", `^Action 2 of the link .* It and all later actions are left out\.`)
+	b.until(`veche.run.state.now === 60000 && veche.run.state.servers[0].up`, `String(veche.run.state.now)`)
+}

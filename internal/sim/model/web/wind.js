@@ -13,16 +13,18 @@ const slice = 200; // ms of computing
 export async function wind(m, l) {
   const run = m.run;
   const all = l.at ?? l.actions.at(-1)?.at ?? 0;
+  let refused = null;
   for (const [i, a] of l.actions.entries()) {
     await goTo(m, run, a.at, all);
     if (run !== m.run) return;
     const why = run.act(a.command);
     if (why) {
-      m.warn("ui.bad.action", { n: i + 1, command: a.command, why }, 12000);
+      refused = { n: i + 1, command: a.command, why };
       break;
     }
   }
   if (l.at !== null) await goTo(m, run, l.at, all);
+  if (refused && run === m.run) m.warn("ui.bad.action", refused, 12000); // last, or the progress would replace it
 }
 
 /** Goes to a moment, unless another run is opened meanwhile. @param {Model} m @param {Run} run @param {number} at @param {number} all ms */
