@@ -422,4 +422,28 @@ func TestDrawing_LateMomentTellsItsProgress(t *testing.T) {
 	b.quietModel(origin)
 }
 
+// Goal: on a slow machine, the progress goes on after a slice that only reaches a beat of the scene.
+// Method: each slice ends as early as it can.
+func TestDrawing_ProgressOutlastsAnEmptySlice(t *testing.T) {
+	testenv.Parallel(t)
+	b, _ := openModel(t, "#s=master-crash")
+	b.rest()
+	js[bool](b, `(() => {
+		globalThis.slices = [];
+		const all = Object.getPrototypeOf(veche.run), on = all.on;
+		all.on = function (until, how) {
+			if (!how?.wall) return on.call(this, until, how);
+			const before = this.state.steps, flags = on.call(this, until, { ...how, wall: 0 });
+			slices.push({ steps: this.state.steps - before, now: this.state.now });
+			return flags;
+		};
+		location.hash = "#s=master-crash&t=20000";
+		return true;
+	})()`)
+	b.until(`veche.run.state.now === 20000`, toastNow)
+	if !js[bool](b, `slices.some((s) => s.steps === 0) && slices.at(-1).now === 20000`) {
+		t.Errorf("the slices must include an empty one, and reach the moment: %s", js[string](b, `JSON.stringify(slices)`))
+	}
+}
+
 const toastNow = `document.getElementById("toast").textContent`

@@ -2,6 +2,7 @@
 // lives meanwhile, and says how far it has come.
 
 import { $ } from "../../web/shared/dom.js";
+import { Flag } from "./run.js";
 
 /** @typedef {import("./model.js").Model} Model */
 /** @typedef {import("./run.js").Run} Run */
@@ -31,10 +32,11 @@ export async function wind(m, l) {
 async function goTo(m, run, at, all) {
   let said = "";
   if (at === 0) run.on(0); // a run begins before the steps of its first moment
-  for (let was = -1; run === m.run && !run.main.reached(at) && run.state.steps > was;) {
-    was = run.state.steps;
-    run.on(at, { wall: slice });
-    if (run.main.reached(at)) break;
+  while (run === m.run && !run.main.reached(at)) {
+    const { now, steps } = run.state;
+    const beat = run.on(at, { wall: slice }) & Flag.beat;
+    const standsStill = !beat && run.state.now === now && run.state.steps === steps;
+    if (standsStill || run.main.reached(at)) break;
     await m.warn("ui.winding", { percent: Math.floor((100 * run.state.now) / all) }, 1500);
     said = $("toast").textContent;
     await new Promise((next) => setTimeout(next, 9));
