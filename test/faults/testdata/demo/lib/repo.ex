@@ -1,6 +1,6 @@
 defmodule Demo.Repo do
   @moduledoc """
-  Appends the lines that it is called with to the file TENANTS. Those that wait share a write, since one write for each
+  Appends the lines that it is sent to the file TENANTS. Those that wait share a write, since one write for each
   could not keep up with thousands of tenants on a busy machine.
   """
   use GenServer
@@ -13,9 +13,11 @@ defmodule Demo.Repo do
     {:noreply, {file, [{from, line} | waiting]}}
   end
 
+  def handle_cast(line, state), do: handle_call(line, nil, state)
+
   def handle_info(:write, {file, waiting}) do
     :ok = :file.write(file, for({_, line} <- Enum.reverse(waiting), into: "", do: line))
-    for {from, _} <- waiting, do: GenServer.reply(from, :ok)
+    for {from, _} <- waiting, from, do: GenServer.reply(from, :ok)
     {:noreply, {file, []}}
   end
 end

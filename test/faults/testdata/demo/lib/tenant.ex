@@ -97,7 +97,9 @@ defmodule Demo.Tenant do
 
   def handle_cast(id, {key, _} = state) do
     if match?("session-" <> _, key), do: Process.send_after(self(), :idle, :rand.uniform(500))
-    {:noreply, note(state, "cast", id)}
+    # Senders do not wait. If this did, a busy machine would queue more casts than the shutdown time can work off.
+    GenServer.cast(Demo.Repo, line(state, "cast", id))
+    {:noreply, state}
   end
 
   # The callee has a larger key, so the calls form no cycle. It is often in the same shard. A failure is a crash.
@@ -123,11 +125,15 @@ defmodule Demo.Tenant do
     :exit, {_, {:veche, :call, _}} -> :ok
   end
 
-  defp note({key, term} = state, what, detail \\ "-") do
+  defp note(state, what, detail \\ "-") do
+    :ok = GenServer.call(Demo.Repo, line(state, what, detail), :infinity)
+    state
+  end
+
+  defp line({key, term}, what, detail) do
     before = Demo.Job.now()
     valid = :veche.valid(term)
     sample = [System.fetch_env!("MACHINE"), System.pid(), :veche.token(term), before, Demo.Job.now()]
-    :ok = GenServer.call(Demo.Repo, Enum.join([what, key, detail, valid | sample], " ") <> "\n", :infinity)
-    state
+    Enum.join([what, key, detail, valid | sample], " ") <> "\n"
   end
 end
